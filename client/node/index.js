@@ -206,8 +206,13 @@ class Client {
   async close() {
     // The job or question of a handler that has drained its own worker or responder is still to be settled.
     const drained = drainOfCaller();
-    if (drained) drained.then(() => this.#close()).catch((error) => this.#context.warn(error.message));
-    else await this.#close();
+    if (drained) {
+      // Nobody could catch a failure of post() here, so that is left to the exit code.
+      drained.then(() => this.#close()).catch((error) => this.#context.warn(error.message));
+    } else {
+      await this.#close();
+      this.#outbox.check();
+    }
   }
 
   async #close() {
@@ -222,7 +227,6 @@ class Client {
       if (result.status === "rejected") this.#context.warn(`confirmed messages may come again: ${result.reason}`);
     }
     await this.#outbox.answered();
-    this.#outbox.check();
   }
 
   /** @param {Promise<Line>} reply that flush() is to wait for */

@@ -23,6 +23,8 @@ const RESOLVED = Promise.resolve();
 class Outbox {
   /** @type {Set<Outbox>} Those that are not empty. */
   static #busy = new Set();
+  /** @type {Set<Outbox>} Those with failures that have not been thrown. */
+  static #failing = new Set();
   #call;
   #warn;
   /** @type {Batch | undefined} */
@@ -96,6 +98,7 @@ class Outbox {
     const count = this.#failed;
     if (count === 0) return;
     this.#failed = 0;
+    Outbox.#failing.delete(this);
     const text = `${count} posted messages may not have been published: ${/** @type {Error} */ (this.#cause).message}`;
     throw Object.assign(new HearsayError("post_failed", text), { count, cause: this.#cause });
   }
@@ -126,6 +129,7 @@ class Outbox {
     this.#failed += count;
     if (!isFirst) return;
     this.#cause = error;
+    Outbox.#failing.add(this);
     this.#warn(`posted messages may not have been published: ${error.message}`); // a flush may be far off
   }
 
@@ -140,10 +144,17 @@ class Outbox {
     this.#room = {};
   }
 
-  /** After process.exit() nothing can be awaited, and process.emitWarning() no longer prints. */
-  static reportExit() {
-    const count = [...Outbox.#busy].reduce((sum, outbox) => sum + outbox.#count, 0);
-    if (count > 0) console.error(`hearsay: exiting before flush(): ${count} posted messages may not be published`);
+  /**
+   * Fails a program that ends without knowing that messages are lost. After process.exit() nothing can be awaited,
+   * and process.emitWarning() no longer prints.
+   * @param {number} code with which the program is about to exit
+   */
+  static reportExit(code) {
+    const outboxes = new Set([...Outbox.#busy, ...Outbox.#failing]);
+    const count = [...outboxes].reduce((sum, outbox) => sum + outbox.#count + outbox.#failed, 0);
+    if (count === 0) return;
+    console.error(`hearsay: exiting before flush(): ${count} posted messages may not be published`);
+    process.exitCode ||= code || 1;
   }
 }
 

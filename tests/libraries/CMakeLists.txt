@@ -12,7 +12,7 @@ foreach(LANGUAGE c python asyncio node)
   hearsay_script(libraries_routed_${LANGUAGE}_long "libraries;long" scenarios_test.py ${LANGUAGE} --routed)
 endforeach()
 foreach(NAME native forwarded python_client_calls python_jobs python_leases python_posts python_requests python_faults names
-    example runbook socket_io)
+    python_threads lost_posts example runbook socket_io)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()
 hearsay_script(libraries_duplicate_queue "libraries;later" duplicate_queue_test.py)

@@ -28,10 +28,12 @@ class Posts(unittest.TestCase):
         with hearsay.subscribe("t", path=self.host.path, since=60) as messages:
             return list(iter(lambda: messages.receive(PATIENCE).text(), "end"))
 
-    def run_program(self, text):
-        return subprocess.run([sys.executable, "-c", f"import hearsay\nclient = hearsay.Client()\n{text}"], text=True,
-                              env={"PYTHONPATH": ROOT / "client/python", "HEARSAY_SOCKET": self.host.path},
-                              capture_output=True, timeout=PATIENCE, check=True)
+    def run_program(self, text, code=0):
+        ended = subprocess.run([sys.executable, "-c", f"import hearsay\nclient = hearsay.Client()\n{text}"], text=True,
+                               env={"PYTHONPATH": ROOT / "client/python", "HEARSAY_SOCKET": self.host.path},
+                               capture_output=True, timeout=PATIENCE)
+        self.assertEqual(ended.returncode, code, ended.stderr)
+        return ended
 
     def test_each_message_has_its_own_options(self):
         messages = self.enterContext(hearsay.subscribe("t", path=self.host.path))
@@ -71,10 +73,11 @@ class Posts(unittest.TestCase):
                 client.post("", "")
         failure = pickle.loads(pickle.dumps(raised.exception))
         self.assertEqual((failure.count, failure.cause.code, failure.retryable), (1, "bad_topic", False))
-        with self.assertRaises(KeyError), hearsay.Client(self.host.path) as client:
-            client.post("", "")
-            raise KeyError
-        eventually(lambda: len(logged) == 2, "both failures in the log")
+        eventually(lambda: len(logged) == 1, "the failure in the log")
+        ended = self.run_program("try:\n"
+                                 "    with client: client.post('', ''), {}['key']\n"
+                                 "except KeyError: print('caught')", 120)
+        self.assertEqual(ended.stdout, "caught\n")
 
     def test_a_handler_of_the_log_can_use_the_client_whose_failure_it_gets(self):
         for number, call in enumerate(("post", "publish"), 1):
@@ -87,7 +90,7 @@ class Posts(unittest.TestCase):
                              "        else:\n"
                              f"            client.{call}('t', record.name)\n"
                              "logging.root.addHandler(Handler())\n"
-                             "logging.error('')")
+                             "logging.error('')", 120)
             with hearsay.subscribe("t", path=self.host.path, since=60) as messages:
                 self.assertEqual([messages.receive(PATIENCE).text() for _ in range(number)], ["hearsay"] * number)
 
@@ -156,7 +159,7 @@ class Posts(unittest.TestCase):
         self.assertEqual(sorted(self.published()), ["exit handler", "last thread", "main"])
 
     def test_an_exit_handler_can_post_and_a_failure_at_the_exit_is_logged(self):
-        ended = self.run_program("import atexit\natexit.register(client.post, 't', 'last')\nclient.post('', '')")
+        ended = self.run_program("import atexit\natexit.register(client.post, 't', 'last')\nclient.post('', '')", 120)
         self.assertIn("posted messages may not have been published: a topic has", ended.stderr)
         self.assertEqual(self.published(), ["last"])
 

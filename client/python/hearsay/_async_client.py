@@ -16,7 +16,8 @@ from ._ask import AnswerList
 from ._ask_one import _ask_shared, _only_answer, _request_for_one
 from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._connection import _socket_path
-from ._errors import Closed, Error, PostFailed, _log
+from ._errors import Closed, Error, _log
+from ._exit_status import _unraised
 from ._feed import _AsyncListener
 from ._jobs import _RETRY_DELAY, AsyncJobs, Job, _checked_retry_delay, _topics_and_handler, jobs_async
 from ._operations import _Operations
@@ -66,7 +67,7 @@ class AsyncClient(_Operations):
 
     async def __aexit__(self, *_: object) -> None:
         has_raised = any(_[:1])
-        with contextlib.suppress(PostFailed) if has_raised else contextlib.nullcontext():  # the log has it too
+        with _unraised.taking_failure() if has_raised else contextlib.nullcontext():
             await self.close()
 
     async def close(self) -> None:

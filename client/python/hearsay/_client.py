@@ -11,7 +11,8 @@ from typing import Any, TypeVar
 from ._ask import AnswerList
 from ._ask_one import _ask_in_background, ask_one
 from ._connection import _connect_within, _Connection, _holds_back, _socket_path
-from ._errors import Closed, NoAnswer, NotRunning, PostFailed
+from ._errors import Closed, NoAnswer, NotRunning
+from ._exit_status import _unraised
 from ._feed import _Listener
 from ._jobs import _RETRY_DELAY, Job, _checked_retry_delay, _topics_and_handler, jobs
 from ._operations import _blocking, _Operations
@@ -21,7 +22,7 @@ from ._protocol import (_PUBLISH_OPS, ANSWER_TIMEOUT, _ask_request, _bytes_of, _
 from ._records import Answer
 from ._responder import Question, Questions
 from ._subscriptions import Events, Subscription
-from ._threads import ThreadService, ThreadWorker
+from ._threads import ThreadService, ThreadWorker, _Drains
 from ._times import Duration, _seconds
 from ._values import Values, _holding
 
@@ -47,6 +48,7 @@ class Client:
         self._path = _socket_path(path)
         self._timeout = timeout = _seconds(timeout)
         self._feeds: weakref.WeakSet[_Listener[Any]] = weakref.WeakSet()
+        self._drains = _Drains()
         self._reconnect = reconnect
         self._is_open = True
         self.slowed = ""
@@ -57,11 +59,10 @@ class Client:
 
     def close(self) -> None:
         """Ends the connection and all that this client has started; harmless when it has ended. Drain workers and
-        responders first to let their handlers finish. It waits for the messages of post() as flush() does."""
-        self._end()
-        for feed in list(self._feeds):
-            feed.close()
-        self.flush()
+        responders first to let their handlers finish. It waits for a drain that a signal handler has begun, and for
+        the messages of post() as flush() does. In a handler it returns at once, and takes effect after that drain."""
+        if self._drains.close_after(self._end_with_feeds):
+            self.flush()
 
     def __enter__(self) -> Client:
         return self
@@ -71,7 +72,7 @@ class Client:
         for feed in list(self._feeds):
             if isinstance(feed, Subscription) and feed._is_open:
                 feed._end(kind is None)  # as the end of its own `with`, which finishes the message at hand
-        with contextlib.suppress(PostFailed) if kind else contextlib.nullcontext():  # the log has it too
+        with _unraised.taking_failure() if kind else contextlib.nullcontext():
             self.close()
 
     def call(self, op: str, payload: bytes | str = b"", **keys: Any) -> dict[str, Any]:
@@ -121,7 +122,7 @@ class Client:
         """Answers questions in the background with what `handler` returns or raises, in up to `limit` threads."""
         self._check_open()
         questions = self._own(Questions(topics, self._path, self._timeout, limit))
-        return ThreadService(questions, questions.run, handler)
+        return ThreadService(questions, questions.run, handler, self._drains)
 
     def work(self, topics: str | Iterable[str] | Callable[[Job], object] = (),
              handler: Callable[[Job], object] | None = None, *, queue: str | None = None, group: str | None = None,
@@ -135,7 +136,8 @@ class Client:
         seconds = _checked_retry_delay(retry_delay)
         worker = self._own(jobs(*patterns, queue=queue, group=group, limit=limit, timeout=timeout, attempts=attempts,
                                 since=since, run_max=run_max, path=self._path, grace=grace, cut_off_wait=cut_off_wait))
-        return ThreadWorker(worker, functools.partial(worker._run_in_threads, retry_delay=seconds), function)
+        return ThreadWorker(worker, functools.partial(worker._run_in_threads, retry_delay=seconds), function,
+                            self._drains)
 
     def watch(self, *keys: str) -> Values:
         """As hearsay.watch()."""
@@ -240,6 +242,11 @@ class Client:
         self._is_open = self._outbox.is_open = False
         while (connection := self._idle_one()) is not None:
             connection.end()
+
+    def _end_with_feeds(self) -> None:
+        self._end()
+        for feed in list(self._feeds):
+            feed.close()
 
     def _check_open(self) -> None:
         if not self._is_open:

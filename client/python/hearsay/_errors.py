@@ -24,12 +24,16 @@ class Error(Exception):
 
 
 class Refused(Error):
-    """The daemon said no. `code` is a stable word for programs (docs/reference/API.md, Errors)."""
+    """The daemon said no. `code` is a stable word for programs (docs/reference/API.md, Errors).
+
+    After publish_many(), `ids` has an entry for each message: its id, or None if it was not published.
+    """
 
     def __init__(self, code: str, message: str) -> None:
         super().__init__(message)
         self.code = code
         self.retryable = code in _TRANSIENT
+        self.ids: list[str | None] = []
         self._reply: dict[str, Any] = {}
 
     def __reduce__(self) -> tuple[Any, ...]:

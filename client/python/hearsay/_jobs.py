@@ -8,11 +8,12 @@ import math
 from collections.abc import Awaitable, Callable, Iterable, Iterator
 from typing import Any
 
+from ._connection import _RETRY_PAUSE
 from ._errors import PermanentFailure, _log
 from ._feed import _AsyncListener, _Listener
 from ._protocol import _words
 from ._records import Message, _message_of
-from ._threads import _run_in_threads
+from ._threads import _Pool
 from ._times import Duration, _Default, _seconds
 from ._worker import _Claim, _Worker
 
@@ -110,6 +111,14 @@ class Jobs(_Runner, _Listener[Job]):
     """This worker's share of a queue or a group; jobs() makes it. Call run(), or loop over it in one thread and
     confirm or release each Job. Leaving the `with` drains it."""
 
+    _pool: _Pool[Job] | None = None  # of Client.work()
+
+    def set_limit(self, limit: int) -> None:
+        """Changes how many unconfirmed jobs this worker holds. Those that it has stay."""
+        super().set_limit(limit)
+        if self._pool is not None:
+            self._pool.dispatch()
+
     def receive(self, timeout: Duration | None = None) -> Job | None:
         """The next job; None when none comes in `timeout` seconds (None: waits for ever)."""
         job: Job | None = self._receive(timeout, math.inf)
@@ -132,8 +141,9 @@ class Jobs(_Runner, _Listener[Job]):
                 job._claim.postpone()
                 yield job
 
-        _run_in_threads(postponed(), lambda job: self._do(job, function, retry_delay), lambda: self._request["limit"],
-                        self.close, "hearsay.work")
+        self._pool = _Pool(lambda job: self._do(job, function, retry_delay), lambda: int(self._request["limit"]),
+                           "hearsay.work")
+        self._pool.run(postponed(), self.close)
 
     def _do(self, job: Job, function: Callable[[Job], object], retry_delay: float) -> None:
         if job._claim.start():
@@ -181,7 +191,8 @@ class AsyncJobs(_Runner, _AsyncListener[Job]):
                 job._claim.postpone()
                 # This waits only if a task still runs whose job has timed out or was settled early.
                 while len(running) >= self._request["limit"]:
-                    await asyncio.wait(running, return_when=asyncio.FIRST_COMPLETED)
+                    # With a timeout, since set_limit() may make room too.
+                    await asyncio.wait(running, timeout=_RETRY_PAUSE, return_when=asyncio.FIRST_COMPLETED)
                     self._catch_up()  # the job may have been recalled meanwhile
                 running.add(task := asyncio.create_task(attempt(job)))
                 task.add_done_callback(running.discard)

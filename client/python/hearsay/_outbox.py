@@ -16,6 +16,7 @@ from typing import Any
 from ._async_connection import _settle
 from ._connection import _LINGER, _RETRY_PAUSE, _connect_within, _Connection, _holds_back
 from ._errors import Closed, NoAnswer, PostFailed, Refused, _log
+from ._exit_status import _unraised
 from ._protocol import _LINE_MAX, _checked, _line_of, _parts_of, _tell_warnings, _topic
 
 # post() waits while so many messages or bytes are waiting. As many again can be under way.
@@ -120,7 +121,8 @@ class _Outbox:
         """Raises for the messages that have failed since it last did."""
         with self._failures_lock:
             if self._failures:
-                raise self._failures.pop()
+                _unraised.discard(failure := self._failures.pop())
+                raise failure
 
     def _rouse(self) -> None:
         if self._running.locked():
@@ -238,7 +240,8 @@ class _Outbox:
             if self._failures:
                 self._failures[0].count += count
                 return
-            self._failures.append(PostFailed(error, count))
+            self._failures.append(failure := PostFailed(error, count))
+            _unraised.add(failure)
         # A flush may be far off.
         self._remarks.append(functools.partial(_log.warning, "posted messages may not have been published: %s", error))
 

@@ -18,7 +18,7 @@ from ._errors import Closed, Error, _log
 from ._feed import _AsyncListener, _Feed, _Listener
 from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _bytes_of, _headers, _line_of, _words
 from ._records import _time_of
-from ._threads import _run_in_threads
+from ._threads import _Pool
 from ._times import Duration, _deadline, _has_passed
 
 if TYPE_CHECKING:
@@ -273,7 +273,7 @@ class Questions(_Responder, _Listener[Question]):
                 self._respond(function, question)
 
         if (limit := self._limit or 1) > 1:
-            _run_in_threads(self, respond_if_wanted, lambda: limit, self.close, "hearsay.answer")
+            _Pool(respond_if_wanted, lambda: limit, "hearsay.answer").run(self, self.close)
         else:
             for question in self:
                 self._respond(function, question)

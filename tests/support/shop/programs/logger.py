@@ -22,6 +22,6 @@ with hearsay.Client(reconnect=True) as client, open(path, "ab", buffering=0) as 
         try:
             ids = client.publish_many(f"logs/{host}", [f"{key} {'all is well ' * 15}" for key in keys])
         except hearsay.Error as error:
-            ids, text = [None] * AT_ONCE, repr(error)
+            ids, text = getattr(error, "ids", [None] * AT_ONCE), repr(error)
         file.write("".join(json.dumps({"key": key, "host": host, "id": id, "text": text, "at": time.monotonic()}) + "\n"
                            for key, id in zip(keys, ids)).encode())
