@@ -198,7 +198,8 @@ def follow_manual(guests, folder):
     recipes.require_all_followed()
     restart_worker(recipes, web1)
     step("a purge")
-    assert f"jobs of the queue {QUEUE} (1)" in web1.run("sudo apt purge hearsay 2>&1", "y\n")
+    assert "kept the jobs of this host's queues" in web1.run("sudo apt purge hearsay 2>&1", "y\n")
+    web1.run(f"sudo sh -c 'ls /var/backups/hearsay-purged.*/jobs/*/{QUEUE}.db /var/backups/hearsay-purged.*/keeper-*'")
 
 
 def boot_and_follow(root, folder):

@@ -176,7 +176,9 @@ rest_of_life() {
     expect "and is heard" message_arrives '' || true
     service_stops a
     expect "a: is purged" on a 'sudo apt purge -y hearsay' || true
-    expect "a: nothing is left" leaves_nothing a || true
+    expect "a: its admin key is kept" on_root a \
+        'rm /var/backups/hearsay-purged.*/keeper-* && rmdir /var/backups/hearsay-purged.*' || true
+    expect "a: nothing else is left" leaves_nothing a || true
 }
 
 hosts_are_up || exit 0

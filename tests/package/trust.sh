@@ -202,7 +202,7 @@ cloning() {
 
 purging() {
     local purge='dpkg --purge hearsay-services hearsay'
-    check "b: purge says that it deletes a keeper key" says 'deleting the admin key' on_root b "$purge"
+    check "b: purge says where it keeps the admin key" says 'kept the admin key as /var/backups/' on_root b "$purge"
     check "a: and not where there is none" on_root a "$purge >/root/said 2>&1 && ! grep keeper /root/said"
 }
 

@@ -3,6 +3,7 @@ import os
 import pathlib
 import shutil
 import subprocess
+import tempfile
 import unittest
 
 from support import machine
@@ -14,22 +15,42 @@ STOCK, WANTED, HIGHER = 212_992, 4 << 20, 16 << 20
 
 class Scripts(JobsCase):
     def purge(self, host):
-        root = pathlib.Path(self.folder, "root")
+        """Returns what it has said, and the directory with all that is left."""
+        root = pathlib.Path(tempfile.mkdtemp(dir=self.folder))
         shutil.copytree(host.state, root / "var/lib/hearsay")
-        return subprocess.run(["sh", ROOT / "packaging/debian/hearsay.postrm", "purge"], text=True, check=True,
+        said = subprocess.run(["sh", ROOT / "packaging/debian/hearsay.postrm", "purge"], text=True, check=True,
                               capture_output=True, env={**os.environ, "DPKG_ROOT": root}).stderr
+        self.assertEqual(list((root / "var/lib").iterdir()), [])
+        return said, next(root.glob("var/backups/*"), None)
 
-    def test_a_purge_names_the_queues_whose_jobs_it_deletes(self):
-        a, = self.queue_network("a")
-        a.call("queue.create", queue="yearly", topics=["nothing"])
+    def test_a_purge_keeps_the_admin_key_and_the_jobs_and_both_can_be_used(self):
+        a, b = self.queue_network("a", "b", holders=["a"])
         publish(a, range(12))
+        a.kill()  # the jobs are in the log, and the count beside the database may be too low
+        said, kept = self.purge(a)
+        key, = kept.glob("keeper-*")
+        self.assertEqual({path.name for path in kept.iterdir()}, {key.name, "jobs", "queues"})
+        self.assertEqual(kept.stat().st_mode & 0o777, 0o700)
+        self.assertIn(f"kept the admin key as {key}", said)
+        self.assertIn(f"queue import {kept}/jobs/", said)
+
+        b.stop()
+        self.assertEqual(self.purge(b), ("", None))
+        shutil.copy(key, b.state)
+        b.start().call("network.role", member="b", name="ops")
+        b.call("queue.create", queue="work", holders=["b"])
+        b.command("queue", "import", *kept.glob("jobs/*/work.db"), check=True)
+        self.await_count([b], waiting=12)
+
+    def test_a_purge_keeps_no_empty_queue_but_all_that_a_restore_has_set_aside(self):
+        a, = self.queue_network("a")
+        a.command("backup", a.folder / "backup", check=True)
+        publish(a, [1])
         a.stop()
-        said = self.purge(a)
-        self.assertRegex(said, r"the jobs of the queue work \(12\) .* this was their only copy")
-        self.assertNotIn("yearly", said)
-        publish(a.start(), [12])
-        a.kill()  # the count beside the database may now be too low
-        self.assertIn("the jobs of the queue work in", self.purge(a))
+        a.command("restore", "--config", a.config_file, a.folder / "backup", check=True)
+        a.start().stop()
+        _, kept = self.purge(a)
+        self.assertEqual([path.parts[-4] for path in kept.rglob("work.db")], ["before-restore"])
 
     def limits_after(self, limits, options="rw"):
         core = pathlib.Path(self.folder, "core")
