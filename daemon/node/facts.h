@@ -63,6 +63,8 @@ struct NodeFacts {
     std::string beacon_problem;
     std::vector<std::string> missing_interfaces;  // that beacons are to use
     std::string disk_problem;
+    bool is_config_refused = false;          // by the last reload, and the files are still wrong
+    std::vector<std::string> needs_restart;  // keys that the last reload could not apply
     NetworkTrust trust;
     std::string exposed_network_file;  // whose secrets other users can read; empty: none
 };

@@ -8,6 +8,7 @@
 #include "config/text/duration.h"
 #include "config/text/endpoint.h"
 #include "config/text/hint.h"
+#include "daemon/messaging/hosts/labels.h"
 #include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
@@ -75,6 +76,7 @@ public:
                        "hearsay network join          # with the token of an existing network"});
         }
         host();
+        configuration();
         std::stable_sort(findings_.begin(), findings_.end(),
                          [](const auto& a, const auto& b) { return a.severity < b.severity; });
         return std::move(findings_);
@@ -324,6 +326,22 @@ private:
                       "; hearsayd keeps running and retrying, but a restart would lose unsaved "
                       "changes",
                   {"df " + config_.node.state_dir, "ls -ld " + config_.node.state_dir});
+    }
+
+    void configuration() {
+        if (facts_.is_config_refused)
+            error("bad_config",
+                  "a reload was refused, so the previous configuration is in effect, and the next "
+                  "start of hearsayd will fail",
+                  {config::hint::sudo() + "hearsay reload   # names each mistake",
+                   config::hint::edit_config()});
+        if (!facts_.needs_restart.empty())
+            findings_.push_back({"needs_restart",
+                                 Severity::notice,
+                                 "the change of " + some_of(facts_.needs_restart) +
+                                     " in the configuration awaits a restart",
+                                 {config::hint::restart_daemon()},
+                                 true});
     }
 
     const NodeFacts& facts_;

@@ -12,6 +12,7 @@
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/text/endpoint.h"
+#include "config/text/escape.h"
 #include "config/text/hint.h"
 #include "config/validate.h"
 #include "config/version.h"
@@ -645,6 +646,9 @@ NodeFacts Node::facts() const {
     facts.missing_interfaces = missing_interfaces(p.config.discovery);
     facts.disk_problem = p.state.problem();
     if (facts.disk_problem.empty() && p.kept_file) facts.disk_problem = p.kept_file->problem();
+    // Commands such as `setup` take their files back after a refusal, and do not reload again.
+    facts.is_config_refused = p.was_reload_refused && !p.load_config().is_good();
+    facts.needs_restart = p.needs_restart;
     // A secret that everybody can work out needs no hiding.
     if (p.network && !p.network->is_open && p.state.is_network_exposed())
         facts.exposed_network_file = p.state.network_file();
@@ -655,13 +659,27 @@ NodeFacts Node::facts() const {
 
 // ---- reload -------------------------------------------------------------------------------------
 
+namespace {
+
+void warn_of_overrides(const std::vector<config::Tag>& configured,
+                       const std::vector<config::Tag>& stored, std::vector<std::string>& warnings) {
+    for (const config::Tag& tag : configured) {
+        const auto other = std::ranges::find(stored, tag.key, &config::Tag::key);
+        if (other == stored.end() || *other == tag) continue;
+        warnings.push_back("the tag " + other->key + "=" + other->value +
+                           " overrides node.tags; to end that, run `" + config::hint::sudo() +
+                           "hearsay tags set " + config::shell_word(tag.key + "=" + tag.value) +
+                           '`');
+    }
+}
+
+}  // namespace
+
 ReloadResult Node::reload() {
     Parts& p = *parts_;
     ReloadResult result;
-    const auto need = p.config_file == Installation::current().config_file()
-                          ? config::MainFile::optional
-                          : config::MainFile::required;
-    config::Loaded loaded = config::load_files(p.config_file, need);
+    config::Loaded loaded = p.load_config();
+    p.was_reload_refused = !loaded.is_good();
     for (const auto& problem : loaded.problems) {
         result.problems.push_back(config::to_text(problem));
         p.log.error("", result.problems.back());
@@ -686,14 +704,15 @@ ReloadResult Node::reload() {
         result.changed.push_back(path);
         p.log.info("", path + " has changed");
     }
+    p.needs_restart = result.needs_restart;
     if (on_reload) result.warnings = on_reload();
+    const bool has_new_tags = std::ranges::count(result.changed, "node.tags") > 0;
+    if (has_new_tags) warn_of_overrides(p.config.node.tags, p.persistent_tags, result.warnings);
     for (const std::string& warning : result.warnings) p.log.warning("", warning);
     if (p.follow_name()) result.changed.push_back("node.name");
     if (result.changed.empty()) return result;
     p.log.set_level(p.config.log.level);
-    // Those set at run time stay as long as the file says what it said before.
-    const auto tags = std::find(result.changed.begin(), result.changed.end(), "node.tags");
-    if (tags != result.changed.end()) p.tags = p.starting_tags();
+    if (has_new_tags) p.tags = p.starting_tags();
     if (p.engine) {
         p.engine->configure(p.config.gossip());
         p.engine->set_tags(p.tags);

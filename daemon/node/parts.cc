@@ -10,6 +10,7 @@
 
 #include "api/sync.h"
 #include "base/insist.h"
+#include "base/installation.h"
 #include "config/keys.h"
 #include "config/load.h"
 #include "config/text/endpoint.h"
@@ -623,6 +624,12 @@ bool Node::Parts::is_own(const Endpoint& at) const {
 }
 
 // ---- tags, pings, names -------------------------------------------------------------------------
+
+config::Loaded Node::Parts::load_config() const {
+    const bool is_default = config_file == Installation::current().config_file();
+    return config::load_files(config_file,
+                              is_default ? config::MainFile::optional : config::MainFile::required);
+}
 
 // The configuration may have gained tags since the persistent ones were set.
 std::vector<config::Tag> Node::Parts::starting_tags() {

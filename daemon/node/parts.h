@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "config/load.h"
 #include "crypto/ed25519.h"
 #include "crypto/keeping.h"
 #include "crypto/random.h"
@@ -82,6 +83,7 @@ struct Node::Parts {
     bool is_own(const Endpoint& at) const;
     bool is_linked_at(const std::vector<Endpoint>& addresses) const;
 
+    config::Loaded load_config() const;
     // Those of the configuration, overridden by the persistent ones.
     std::vector<config::Tag> starting_tags();
 
@@ -98,6 +100,8 @@ struct Node::Parts {
     Loop& loop;
     config::Config config;
     std::string config_file;
+    bool was_reload_refused = false;
+    std::vector<std::string> needs_restart;  // see NodeFacts
     os::Log log;
     StateFolder state;
     crypto::Random random;

@@ -59,19 +59,34 @@ std::string trouble_text(const api::Client& client) {
            ", and most of the latest (" + client.cause + ")";
 }
 
+// A loss makes `check` warn. The other problems of programs are advice.
+bool has_lost_work(const api::Client& client) {
+    return client.problem == "dropping" || (client.problem == "absent" && client.dropped > 0);
+}
+
+Finding program_finding(std::string_view code, const api::Client& client) {
+    Finding finding{code,
+                    Severity::notice,
+                    program_text(client) + ' ' + trouble_text(client),
+                    {"hearsay clients --local --problems"},
+                    !has_lost_work(client)};
+    if (client.problem == "absent")
+        finding.commands.push_back("hearsay subscribe unused --follow=" + client.durable +
+                                   " --timeout 1s   # as that user, to retire it");
+    return finding;
+}
+
 }  // namespace
 
-std::vector<Finding> find_program_problems(const std::vector<api::Client>& clients) {
+std::vector<Finding> find_program_problems(std::vector<api::Client> clients) {
+    // Only a few are named, and a loss must be among them.
+    std::ranges::stable_partition(clients, has_lost_work);
     std::vector<Finding> findings;
     for (const auto& [problem, code] : kProblemCodes) {
         std::size_t count = 0;
         for (const api::Client& client : clients)
             if (client.problem == problem && ++count <= kProgramsNamed)
-                findings.push_back({code,
-                                    Severity::notice,
-                                    program_text(client) + ' ' + trouble_text(client),
-                                    {"hearsay clients --local --problems"},
-                                    true});
+                findings.push_back(program_finding(code, client));
         if (count > kProgramsNamed)
             findings.back().text +=
                 "; likewise " + std::to_string(count - kProgramsNamed) + " more";

@@ -6,7 +6,7 @@
 namespace hearsay::host {
 
 // Of this host's programs that have a problem. They are advice, and never quote a program's error.
-std::vector<Finding> find_program_problems(const std::vector<api::Client>& clients);
+std::vector<Finding> find_program_problems(std::vector<api::Client> clients);
 Finding draining_finding();
 
 }  // namespace hearsay::host

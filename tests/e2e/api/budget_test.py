@@ -107,7 +107,7 @@ class Budget(JobsCase):
             self.assertEqual(reader.read()[0]["event"], "message")
         self.assert_within(LIMIT)
         self.assertIn(f"the user {CARELESS[0]} ", self.findings()["api_memory"])
-        self.assertEqual(self.host.command("check").returncode, 0)
+        self.assertRegex(self.host.command("check").stdout, "^WARNING .* has lost")
         self.assertGreater(leaked[0].next_event("lagged")[0]["messages"], 0)
         for api in leaked:
             api.close()

@@ -50,11 +50,15 @@ class ProgramsCase(JobsCase):
     def assert_has(self, found, **wanted):
         self.assertEqual({key: found.get(key) for key in wanted}, wanted, found)
 
-    def assert_advice(self, host, code, text):
-        """It shows in `status` and fails `check --programs`, but not `check`."""
-        self.assertTrue(findings(host)[code]["advice"])
+    def assert_finding(self, host, code, text, is_advice):
+        """It shows in `status` and fails `check --programs`. Unless it is advice, it fails `check` too."""
+        self.assertEqual(findings(host)[code].get("advice", False), is_advice)
         self.assertIn(text, " ".join(host.command("status").stdout.split()))
-        self.assertEqual([host.command("check", *words).returncode for words in ([], ["--programs"])], [0, 1])
+        self.assertEqual([host.command("check", *words).returncode for words in ([], ["--programs"])],
+                         [0 if is_advice else 1, 1])
+
+    def assert_advice(self, host, code, text):
+        self.assert_finding(host, code, text, is_advice=True)
 
 
 class Programs(ProgramsCase):
@@ -69,8 +73,8 @@ class Programs(ProgramsCase):
                         problem="dropping", cause="slow", done=12000 - row["dropped"])
         self.assertGreater(row["unread"], 1 << 20)
         self.assertGreater(programs(a, topic="news/*")[0]["lag"], row["lag"])
-        self.assert_advice(b, "program_dropping", f"mailer (pid {os.getpid()}, user {row['user']}) on news/* has lost "
-                                                  f"{row['dropped']} messages")
+        self.assert_finding(b, "program_dropping", f"mailer (pid {os.getpid()}, user {row['user']}) on news/* has lost "
+                                                   f"{row['dropped']} messages", is_advice=False)
         self.assertRegex(a.command("clients", "--problems").stdout,
                          rf"\nb +\d+ +\S+ +mailer +subscriber +news/\* +\d+ +0 +{row['dropped']} .*dropping.*\n$")
         self.assertEqual(stopped.next_event("lagged")[0]["messages"], row["dropped"])

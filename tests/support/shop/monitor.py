@@ -57,7 +57,8 @@ class Monitor:
     def news_in(self, status, name, asked_at):
         findings = findings_in(status)
         if all(asked_at - loss["age"] <= self.losses_until for loss in status["delivery"]["losses"]):
-            findings.pop("messages_missed", None)
+            if findings.pop("messages_missed", None):
+                findings.pop("program_dropping", None)  # the subscribers' gap of the same loss
         return {code: text for code, text in findings.items() if not {code, (name, code)} & self.ignored}
 
     def require_warning(self, code, names, seconds):
