@@ -17,6 +17,8 @@ namespace {
 
 constexpr std::chrono::seconds kLeavingMax{10};
 constexpr std::chrono::milliseconds kLeavingPause{50};
+constexpr const char* kLeaveJobsHelp =
+    "Confirm leaving although no other host has some of the jobs";
 
 struct NetworkOptions {
     std::string name;
@@ -24,6 +26,7 @@ struct NetworkOptions {
     std::string plan_file;
     bool with_queues = false;
     bool replaces = false;
+    bool is_confirmed = false;  // jobs may stay behind
     std::vector<std::string> roles;
     std::string expires;
     bool is_new = false;
@@ -85,8 +88,9 @@ void join(const Globals& globals, const NetworkOptions& options) {
     const std::string token = read_token(options.file);
     Visit visit(globals);
     const std::string about_jobs = options.replaces ? advice_on_jobs(visit) : "";
-    const Json reply = visit.ask(options.replaces ? "network.replace" : "network.join",
-                                 {{"token", token}, {"seeds", options.seeds}});
+    Json request{{"token", token}, {"seeds", options.seeds}};
+    if (options.is_confirmed) request["sure"] = true;
+    const Json reply = visit.ask(options.replaces ? "network.replace" : "network.join", request);
     if (reply.contains("next")) advise(about_jobs);
     advise_on_payloads(reply);
     if (options.is_json) return print_json(reply);
@@ -172,10 +176,11 @@ void trust_network(const Globals& globals, const NetworkOptions& options) {
 }
 
 // Until the goodbye is said: then the host can join another network.
-void leave(const Globals& globals, const NetworkOptions&) {
+void leave(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
     const std::string about_jobs = advice_on_jobs(visit);
-    const Json reply = visit.ask("network.leave");
+    const Json reply =
+        visit.ask("network.leave", options.is_confirmed ? Json{{"sure", true}} : Json::object());
     advise(about_jobs);
     advise_on_payloads(reply);
     const auto end = std::chrono::steady_clock::now() + kLeavingMax;
@@ -217,8 +222,10 @@ void add_network(CLI::App& app, Globals& globals) {
         .add_option("--seed", options->seeds,
                     "Connect to the member at this address; needed if no member is on this LAN")
         ->type_name("HOST[:PORT]");
-    joining.add_flag("--replace", options->replaces,
-                     "Leave the current network, and join the token's network instead");
+    CLI::Option* const replacing =
+        joining.add_flag("--replace", options->replaces,
+                         "Leave the current network, and join the token's network instead");
+    joining.add_flag("--yes", options->is_confirmed, kLeaveJobsHelp)->needs(replacing);
     CLI::App& printing =
         add(parent, globals, "token", "Print the join token; anyone who has it can join", token,
             &options, true);
@@ -245,7 +252,8 @@ void add_network(CLI::App& app, Globals& globals) {
         .add_flag("--queues", options->with_queues,
                   "Also export the settings of the durable queues, without their jobs");
     add(parent, globals, "leave", "Leave the network; the daemon keeps running", leave, &options,
-        false);
+        false)
+        .add_flag("--yes", options->is_confirmed, kLeaveJobsHelp);
     add(parent, globals, "trust", "Trust the roles of the current network on this host",
         trust_network, &options, true);
     add_rotate(parent, globals);

@@ -1,5 +1,4 @@
 #include <cstdio>
-#include <map>
 #include <sstream>
 
 #include "cli/shared/arguments.h"
@@ -12,23 +11,12 @@ namespace {
 struct TagsOptions {
     std::vector<std::string> words;
     bool is_json = false;
-    bool persists = false;
 };
 
 void print_tags(const Json& reply, const TagsOptions& options) {
     if (options.is_json) return print_json(reply);
     for (const auto& [key, value] : reply["tags"].items())
         std::printf("%s=%s\n", printable(key).c_str(), printable(value.get<std::string>()).c_str());
-    // By key, whatever the order.
-    auto lasting = reply["configured"].get<std::map<std::string, std::string>>();
-    const Json persistent = reply.value("persistent", Json::object());
-    for (const auto& [key, value] : persistent.items()) lasting[key] = value.get<std::string>();
-    if (reply["tags"].get<decltype(lasting)>() == lasting) return;
-    std::fprintf(
-        stderr,
-        "This change lasts until the daemon stops, or reloads a configuration with other tags.\n"
-        "To keep them, use `hearsay tags set --persist`, or write them in its configuration: "
-        "node.tags\n");
 }
 
 // "role=db,zone=b" is two tags to whoever types it, and one to the daemon.
@@ -54,12 +42,11 @@ void change(CLI::App& tags, Globals& globals, const char* name, const char* op, 
     auto options = std::make_shared<TagsOptions>();
     CLI::App& verb = *tags.add_subcommand(name, what);
     verb.add_option(word, options->words, word_help)->required();
-    verb.add_flag("--persist", options->persists,
-                  "Keep the change of tags across restarts of the daemon");
+    verb.add_flag("--persist")->group("");  // it names the default
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, op](const TagsOptions& chosen) {
-        Json request{{"tags", checked(chosen.words)}};
-        if (chosen.persists) request["persist"] = true;
+        // A daemon of 0.6.0 stores tags only with "persist".
+        const Json request{{"tags", checked(chosen.words)}, {"persist", true}};
         print_tags(Visit(globals).ask(op, request), chosen);
     });
 }
@@ -77,9 +64,9 @@ void add_tags(CLI::App& app, Globals& globals) {
     });
     // Not KEY=VALUE: later releases of CLI11 refuse a name with that sign, and end the program.
     change(tags, globals, "set", "tags.set", "TAG", "Tags to set, each as KEY=VALUE",
-           "Set tags until the next restart, or permanently with --persist");
+           "Set tags, which last until they are removed");
     change(tags, globals, "remove", "tags.remove", "KEY", "Keys of the tags to remove",
-           "Remove tags; those in the configuration return after a restart");
+           "Remove tags that are not in the configuration");
 }
 
 }  // namespace hearsay::client

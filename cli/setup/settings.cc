@@ -111,7 +111,7 @@ void Settings::write_and_reload(const Globals& globals, bool reloads) const {
     }
 }
 
-// `hearsay tags set` and `tags remove` override the configuration.
+// `hearsay tags set` overrides the configuration. Setting the configured value ends that.
 void Settings::restore_tags(const Globals& globals, Report& report) const {
     if (wanted_.node.tags.empty()) return;
     Visit visit(globals);
@@ -121,10 +121,8 @@ void Settings::restore_tags(const Globals& globals, Report& report) const {
         const bool is_overridden = stored.value(tag.key, tag.value) != tag.value;
         if (!is_overridden && reply["tags"].value(tag.key, Json()) == tag.value) continue;
         const std::string word = tag.key + "=" + tag.value;
-        if (!report.is_dry_run()) {
-            if (is_overridden) visit.ask("tags.remove", {{"tags", Json::array({tag.key})}});
-            visit.ask("tags.set", {{"tags", Json::array({word})}});
-        }
+        if (!report.is_dry_run())
+            visit.ask("tags.set", {{"tags", Json::array({word})}, {"persist", true}});
         report.add_change("set", "tag", word);
     }
 }

@@ -358,7 +358,7 @@ ApiOperations api_operations() {
         {"network.join", keep, by_node<answer_join>(), "decisions"},
         {"network.replace", trust, by_node<answer_replace>(), "decisions"},
         {"network.token", keep, {answer_token}},
-        {"network.leave", keep, {answer_leave}, "decisions"},
+        {"network.leave", keep, by_node<answer_leave>(), "decisions"},
         {"network.rotate", keep, by_node<answer_rotate>(), "decisions"},
         {"network.secret", keep, by_node<answer_secret>(), "decisions"},
         {"network.ban", keep, by_node<answer_ban>(), "decisions"},

@@ -100,8 +100,8 @@ public:
     // Stored before it is in force. Precondition: it is pinned.
     virtual std::optional<Refusal> set_trust(NetworkTrust trust) = 0;
 
-    // Of this host. `tags` last until the daemon ends, or reloads a configuration whose own tags
-    // have changed; then `persistent`, which are stored, override those of the configuration.
+    // Of this host. `tags` are those of the configuration, overridden by `persistent`, which are
+    // stored.
     // Precondition: they keep the rules of [node] tags.
     virtual const std::vector<config::Tag>& tags() const = 0;
     virtual const std::vector<config::Tag>& persistent_tags() const = 0;

@@ -80,7 +80,7 @@ constexpr Loss kLosses[] = {
     {"decisions", "they are fetched from neighbours again"},
     {"values", "values set here with `hearsay set` return only if neighbours still have them"},
     {"hosts", "`hearsay kept` and `hearsay run` do not name the hosts that are offline now"},
-    {"tags", "the tags of `hearsay tags set --persist` are lost; set them again"},
+    {"tags", "the tags of `hearsay tags set` are lost; set them again"},
     {"pass", "if this host is not admitted, ask for a new token"},
     {"trust", "roles and names grant nothing here until `hearsay network trust`"},
     {"seeds", "the hosts given with `hearsay network join --seed` are forgotten; give them again"},

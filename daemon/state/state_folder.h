@@ -30,7 +30,7 @@ namespace hearsay::host {
 //     values     what this host says about keys
 //     kept       messages that live for more than an hour: KeptFile has it
 //     hosts      the roll: every host that was seen and not forgotten
-//     tags       those of `tags set --persist`, KEY=VALUE on each line; they outlast every network
+//     tags       those of `tags set`, KEY=VALUE on each line; they outlast every network
 //     runs       the record of runs: daemon/api/runs has it
 //     pass       what lets this host in by its invitation
 //     trust      NetworkTrust, unless that is empty; it outlasts every network

@@ -4,6 +4,6 @@ The tests of golden files allow exactly these. expected_differences.toml does th
 """
 
 # As signatures.py writes them. Empty it when the next release is recorded.
-PYTHON_NAMES = {"Client.ask"}
+PYTHON_NAMES = {"Client.set_tags", "AsyncClient.set_tags", "Client.ask"}
 # These keys of the configuration are accepted and have no effect. They stay listed while a golden file sets them.
 IGNORED_KEYS = {"flood.one_sequence"}

@@ -369,7 +369,7 @@ class Daemon(Table):
         self.check_leaving_worker("other", "queue", "delete", "work", "--yes")
 
     def test_network_leave(self):
-        self.check_leaving_worker("own", "network", "leave")
+        self.check_leaving_worker("own", "network", "leave", "--yes")
 
 
 if __name__ == "__main__":

@@ -149,9 +149,9 @@ class Requests:
 FINALE = [("network.rotate", {"step": "add"}), ("network.secret", {"step": "offer"}),
           ("disconnect", {"member": "other"}),
           ("network.ban", {"member": "other"}), ("network.accept", {"member": "other"}),
-          ("member.forget", {"member": "other"}), ("network.leave", {}), ("network.open", {"name": "fair"}),
-          ("network.create", {"name": "second"}), ("network.join", {"token": "none"}),
-          ("network.replace", {"token": "none"}), ("leave", {})]
+          ("member.forget", {"member": "other"}), ("network.leave", {"sure": True}),
+          ("network.open", {"name": "fair"}), ("network.create", {"name": "second"}),
+          ("network.join", {"token": "none"}), ("network.replace", {"token": "none"}), ("leave", {})]
 # How often an operation is chosen, if not once, and how many of it a program may send in a row.
 WEIGHTS = {"publish": 25, "subscribe": 15, "ask": 5, "queue.jobs": 4, "kept": 4, "get": 4, "channel.open": 3, "set": 3}
 BURSTS = collections.defaultdict(lambda: 30, {"queue.jobs": 500, "channel.open": 2000, "get": 200, "subscribe": 200,

@@ -33,6 +33,7 @@ class QueuedRuns:
                          (1, {"beta": "ok", "gamma": "later"}))
         queued = self.last_run()
         self.assertEqual(self.states("--results", queued), (1, {"beta": "ok", "gamma": "later"}))
+        (gamma.state / "tags").unlink()
         self.switch_on(gamma)
         self.assertEqual(self.a.members()["gamma"]["tags"], {})
         for selection in ([], ["--to", "kind=web"]):
@@ -66,7 +67,6 @@ class QueuedRuns:
 class LostHosts:
     def test_a_dead_host_is_named_after_all_others_have_restarted_and_a_result_outlives_its_host(self):
         beta, gamma = self.hosts("beta", "gamma")
-        beta.call("tags.set", tags=["kind=web"], persist=True)
         self.assertEqual(self.on_web("true").returncode, 0)
         before = self.last_run()
         self.switch_off(gamma)
@@ -226,7 +226,6 @@ class Conditions:
 class Selections:
     def test_a_host_that_came_and_went_during_an_absence_is_named_and_never_addressed_by_key(self):
         beta, = self.hosts("beta")
-        beta.call("tags.set", tags=["kind=web"], persist=True)
         self.a.stop()
         late = self.daemon("late").start()
         late.call("network.join", token=beta.call("network.token")["token"], seeds=[beta.address()])

@@ -62,7 +62,7 @@ class RunCase(HandlersCase):
         eventually(lambda: host.name not in alive(self.a), f"{host.name} to be missed")
 
     def switch_on(self, host):
-        """As after a boot: with a new boot id, and without the tag, which was not persistent."""
+        """As after a boot: with a new boot id."""
         self.services[host.name].new_boot()
         link(host.start(), self.a)
         self.services[host.name].start()

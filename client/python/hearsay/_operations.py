@@ -138,15 +138,15 @@ class _Operations:
         tags: dict[str, str] = (await self._call("tags"))["tags"]
         return tags
 
-    async def set_tags(self, tags: Mapping[str, str], *, persist: bool = False) -> None:
-        """Adds or changes tags of this host: until the daemon is restarted, or with `persist` for good."""
+    async def set_tags(self, tags: Mapping[str, str], *, persist: bool = True) -> None:
+        """Adds or changes tags of this host. They outlast a restart, so the daemon refuses `persist=False`."""
         if any("=" in key for key in tags):
             raise ValueError("the key of a tag has no '='")
-        await self._call("tags.set", tags=[f"{key}={value}" for key, value in tags.items()], persist=persist or None)
+        await self._call("tags.set", tags=[f"{key}={value}" for key, value in tags.items()], persist=persist)
 
     async def remove_tags(self, *keys: str) -> None:
-        """Removes these tags of this host, persistent ones too."""
-        await self._call("tags.remove", tags=_words(keys))
+        """Removes these tags of this host. The daemon refuses a tag of its configuration."""
+        await self._call("tags.remove", tags=_words(keys), persist=True)
 
     async def publish_many(self, topic: str, payloads: Iterable[bytes | str], *,
                            lifetime: Duration | None = None, wait: bool = True,

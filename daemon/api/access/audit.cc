@@ -63,7 +63,6 @@ AuditEntry AuditEntry::of(const ApiRequest& request) {
         if (const auto* const list = request.find<std::vector<std::string>>(key))
             entry.add(key, *list);
     }
-    if (request.value_or("persist", false)) entry.add("persist", "true");
     if (!request.value_or("on", true)) entry.add("on", "false");
     return entry;
 }

@@ -7,6 +7,8 @@
 #include "config/commit.h"
 #include "config/show.h"
 #include "config/text/endpoint.h"
+#include "config/text/hint.h"
+#include "crypto/keeping.h"
 #include "daemon/api/answers/doctor.h"
 #include "daemon/api/answers/health.h"
 #include "daemon/api/answers/tags.h"
@@ -62,7 +64,21 @@ void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
     });
 }
 
-void change_tags(const ApiCall& to, Tags tags, Tags persistent) {
+// `command` is the one that makes this host leave its network.
+std::optional<ApiError> refuse_stranding_jobs(const ApiContext& context, const char* command) {
+    const std::string loss = context.use.warn_of_losing(context.target.identity().id);
+    if (loss.empty()) return std::nullopt;
+    const std::string hearsay = '`' + config::hint::sudo() + "hearsay ";
+    return ApiError{"only_copy", "this host stays in its network: " + loss +
+                                     ". Let the jobs finish, or hand those of queues over with " +
+                                     hearsay + "queue retire`. To leave them behind: " + hearsay +
+                                     command + " --yes`"};
+}
+
+void change_tags(const ApiCall& to, const TagsRequest& request, Tags tags, Tags persistent) {
+    if (!request.persist)
+        return to.refuse(
+            {"bad_request", R"(tags outlast a restart, so "persist" cannot be false)"});
     if (const auto refusal = to.context.target.set_tags(std::move(tags), std::move(persistent)))
         return to.refuse(error_of(*refusal));
     answer_tags(to);
@@ -176,22 +192,21 @@ void answer_set_tags(const ApiCall& to, const TagsRequest& request) {
     Tags tags = target.tags();
     Tags persistent = target.persistent_tags();
     auto error = set_tags(tags, request.tags);
-    if (!error && request.persist)
-        error = persist_tags(persistent, target.config().node.tags, request.tags);
-    error ? to.refuse(*error) : change_tags(to, std::move(tags), std::move(persistent));
+    if (!error) error = persist_tags(persistent, target.config().node.tags, request.tags);
+    error ? to.refuse(*error) : change_tags(to, request, std::move(tags), std::move(persistent));
 }
 
-// A persistent tag goes for good: one that came back after a reboot would attract commands.
+// A tag goes for good or not at all: one that came back after a reboot would attract commands.
 void answer_remove_tags(const ApiCall& to, const TagsRequest& request) {
     const NodeCommands& target = to.context.target;
     Tags tags = target.tags();
     Tags persistent = target.persistent_tags();
     for (const std::string& key : request.tags) {
-        if (request.persist &&
-            std::ranges::count(target.config().node.tags, key, &config::Tag::key) > 0)
+        if (std::ranges::count(target.config().node.tags, key, &config::Tag::key) > 0)
             return to.refuse({"bad_tag", "the tag " + key +
                                              " would return at the next start: remove it from "
-                                             "node.tags in the configuration"});
+                                             "node.tags in the configuration, and run `" +
+                                             config::hint::reload_daemon() + '`'});
         // It may be stored and not in force, for want of room.
         const auto stored = std::ranges::find(persistent, key, &config::Tag::key);
         if (stored == persistent.end()) continue;
@@ -199,7 +214,7 @@ void answer_remove_tags(const ApiCall& to, const TagsRequest& request) {
         persistent.erase(stored);
     }
     const auto error = remove_tags(tags, request.tags);
-    error ? to.refuse(*error) : change_tags(to, std::move(tags), std::move(persistent));
+    error ? to.refuse(*error) : change_tags(to, request, std::move(tags), std::move(persistent));
 }
 
 void answer_network(const ApiCall& to) {
@@ -225,13 +240,14 @@ void answer_open(const ApiCall& to, const NewNetworkRequest& request) {
 
 void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
 
-void answer_leave(const ApiCall& to) {
+void answer_leave(const ApiCall& to, const LeaveNetworkRequest& request) {
+    if (!request.sure)
+        if (const auto error = refuse_stranding_jobs(to.context, "network leave"))
+            return to.refuse(*error);
     const std::string jobs = folder_of_jobs(to.context.target);
-    const std::string warning = to.context.use.warn_of_losing(to.context.target.identity().id);
     if (const auto refusal = to.context.target.leave_network()) return to.done(refusal);
     to.ok([&](JsonWriter& json) {
         if (!jobs.empty()) json.key("jobs").text(jobs);
-        if (!warning.empty()) write_warnings(json, {warning});
     });
 }
 
@@ -243,10 +259,13 @@ void answer_join(const ApiCall& to, const JoinRequest& request) {
     to.ok([&](JsonWriter& json) { write_network(json, to.context.target.status()); });
 }
 
-void answer_replace(const ApiCall& to, const JoinRequest& request) {
+void answer_replace(const ApiCall& to, const ReplaceRequest& request) {
     const auto seeds = seeds_of(to, request);
     if (!seeds) return;
-    const std::string warning = to.context.use.warn_of_losing(to.context.target.identity().id);
+    const auto token = crypto::decode_any_token(request.token);
+    if (!request.sure && token && token->network.id != to.context.target.identity().network)
+        if (const auto error = refuse_stranding_jobs(to.context, "network join --replace"))
+            return to.refuse(*error);
     const std::string jobs = folder_of_jobs(to.context.target);
     const auto next = to.context.target.replace_network(request.token, *seeds);
     if (!next) return to.refuse(error_of(next.error()));
@@ -255,7 +274,6 @@ void answer_replace(const ApiCall& to, const JoinRequest& request) {
         write_network(json, to.context.target.status());
         if (!next->empty()) json.key("next").text(*next);
         if (!next->empty() && !jobs.empty()) json.key("jobs").text(jobs);
-        if (!next->empty() && !warning.empty()) write_warnings(json, {warning});
     });
 }
 

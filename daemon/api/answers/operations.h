@@ -85,7 +85,7 @@ struct ConnectRequest : TypedRequest {
 };
 struct TagsRequest : TypedRequest {
     Texts tags = needed_list("tags");
-    bool persist = flag("persist");
+    bool persist = flag("persist", true);
 };
 struct NewNetworkRequest : TypedRequest {
     std::string name = needed_text("name");
@@ -93,6 +93,12 @@ struct NewNetworkRequest : TypedRequest {
 struct JoinRequest : TypedRequest {
     std::string token = needed_text("token");
     List seeds = list("seeds");
+};
+struct ReplaceRequest : JoinRequest {
+    bool sure = flag("sure");
+};
+struct LeaveNetworkRequest : TypedRequest {
+    bool sure = flag("sure");
 };
 struct StepRequest : TypedRequest {
     std::string step = needed_text("step");
@@ -117,9 +123,9 @@ void answer_plan(const ApiCall& to, const PlanRequest& request);
 void answer_create(const ApiCall& to, const NewNetworkRequest& request);
 void answer_open(const ApiCall& to, const NewNetworkRequest& request);
 void answer_token(const ApiCall& to);
-void answer_leave(const ApiCall& to);
+void answer_leave(const ApiCall& to, const LeaveNetworkRequest& request);
 void answer_join(const ApiCall& to, const JoinRequest& request);
-void answer_replace(const ApiCall& to, const JoinRequest& request);
+void answer_replace(const ApiCall& to, const ReplaceRequest& request);
 void answer_rotate(const ApiCall& to, const StepRequest& request);
 void answer_reload(const ApiCall& to);
 void answer_pin(const ApiCall& to);

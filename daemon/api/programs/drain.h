@@ -8,7 +8,7 @@
 namespace hearsay::host {
 
 // Whether this host is draining, and what it waits for (docs/decisions/services.md). The state is a
-// persistent tag, which can also change by `tags.set` or a reload, so this follows the tag.
+// tag, which can also change by `tags.set` or a reload, so this follows the tag.
 class HostDrain {
 public:
     // Other hosts hear of a tag within this. It is also how long no request may have come.

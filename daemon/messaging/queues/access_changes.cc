@@ -80,9 +80,7 @@ std::string warn_of_lost_host(const std::vector<LocalQueue*>& queues, const Rost
     for (const std::string& name : affected) names.append(names.empty() ? "" : ", ").append(name);
     if (names.empty()) return "";
     if (!is_self) return "that host may have the only copy of jobs of the queue " + names;
-    return "this host has the only copy of jobs of the queue " + names +
-           "; they stay on its disk, and are done only if it joins that network again, or after "
-           "`hearsay queue import`";
+    return "it has the only copy of jobs of the queue " + names;
 }
 
 api::Texts warn_of_lost_rights(const std::vector<LocalQueue*>& queues, const Rosters& rosters,

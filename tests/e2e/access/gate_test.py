@@ -302,7 +302,18 @@ class Leaving(GateCase):
         publish(a, [1])
         self.stop_when_confirmed(self.worker(a))
         folder, = (a.state / "jobs").iterdir()
-        self.assertIn(str(folder), a.command("network", "leave").stderr)
+        self.assertIn(str(folder), a.command("network", "leave", "--yes").stderr)
+
+    def test_it_is_refused_until_another_host_has_the_jobs(self):
+        a, = self.queue_network("a")
+        publish(a, range(50))
+        refused = a.command("network", "leave")
+        self.assertEqual(refused.returncode, 1)
+        self.assertRegex(refused.stderr, "only copy of jobs of the queue work.*queue retire.*network leave --yes")
+        b = self.join("b", a)
+        a.command("queue", "retire", check=True)
+        a.command("network", "leave", check=True)
+        self.assert_done([self.worker(b)], range(50))
 
     def test_a_payload_cannot_reorder_the_terminal(self):
         a, = self.network_of("a")

@@ -13,6 +13,7 @@ import time
 import unittest
 
 from support import machine
+from support.api import Refused
 from support.harness import Case
 from support.waiting import SLACK, eventually
 
@@ -24,25 +25,35 @@ class Tags(Case):
         self.assertEqual(changed.returncode, 0, changed.stderr)
         eventually(lambda: b.members()["alpha"]["tags"] == {"role": "db", "rack": "7"},
                    "the tags to be seen", seconds=1)
-        self.assertEqual(changed.stdout, "role=db\nrack=7\n")
-        self.assertIn("until the daemon stops", changed.stderr)
+        self.assertEqual((changed.stdout, changed.stderr), ("role=db\nrack=7\n", ""))
         a.command("tags", "remove", "rack")
         eventually(lambda: b.members()["alpha"]["tags"] == {"role": "db"},
                    "the removal to be seen", seconds=1)
 
-    def test_tags_of_run_time_outlast_a_reload_of_the_same_tags_but_no_restart(self):
+    def test_tags_outlast_a_crash_so_an_exception_still_spares_the_host(self):
+        a, b = self.network_of("alpha", "beta")
+        a.command("tags", "set", "env=prod", "rack=7", check=True)
+        a.call("tags.set", tags=["zone=b"])
+        a.command("tags", "remove", "rack", check=True)
+        self.assertRaisesRegex(Refused, "bad_request", a.call, "tags.set", tags=["load=high"], persist=False)
+        a.kill()
+        a.start().call("connect", address=b.address())
+        self.assertEqual(a.call("tags")["tags"], {"env": "prod", "zone": "b"})
+        eventually(lambda: a.members().get("beta", {}).get("state") == "alive", "beta to be met")
+        self.assertEqual([host["label"] for host in a.call("select", to=["!env=prod"])["hosts"]], ["beta"])
+
+    def test_a_tag_overrides_the_configuration_until_it_is_set_to_the_configured_value(self):
         a, = self.network_of("alpha", config='[node.tags]\nrole = "web"\n')
-        a.command("tags", "set", "role=db")
-        a.write_config('[node.tags]\nrole = "web"\n[flood]\nlifetime = "30s"\n')
-        self.assertEqual(a.command("reload").returncode, 0)
-        self.assertEqual(a.members()["alpha"]["tags"], {"role": "db"})
+        a.command("tags", "set", "--persist", "role=db", check=True)
         a.write_config('[node.tags]\nrole = "cache"\n')
-        a.command("reload")
-        self.assertEqual(a.members()["alpha"]["tags"], {"role": "cache"})
-        a.command("tags", "set", "role=db")
-        a.stop()
-        a.start()
-        self.assertEqual(a.members()["alpha"]["tags"], {"role": "cache"})
+        self.assertIn("hearsay tags set role=cache", a.command("reload", check=True).stderr)
+        refused = a.command("tags", "remove", "role")
+        self.assertEqual((refused.returncode, "node.tags" in refused.stderr), (1, True))
+        self.assertEqual(a.members()["alpha"]["tags"], {"role": "db"})
+        a.command("tags", "set", "role=cache", check=True)
+        a.write_config('[node.tags]\nrole = "proxy"\n')
+        self.assertEqual(a.command("reload").stderr, "")
+        self.assertEqual(a.members()["alpha"]["tags"], {"role": "proxy"})
 
     def test_what_is_no_tag_is_refused_with_the_rule(self):
         a = self.daemon("alpha").start()

@@ -51,7 +51,6 @@ OPERATIONS = [
     ("channel.open", {"channel": 1}, ""),
     ("channel.credit", {"channel": 1, "bytes": 1}, ""),
     ("channel.close", {"channel": 1}, ""),
-    ("tags.set", {"tags": ["a=1"]}, ""),
     ("disconnect", {"member": "delta"}, ""),
     ("short", {}, ""),
 
@@ -63,7 +62,7 @@ OPERATIONS = [
     ("set", {"key": "db/primary", "value": "db2"}, "values"),
     ("unset", {"key": "db/primary"}, "values"),
     ("run.record", {"run": RUN, "command": ["true"]}, "runs"),
-    ("tags.set", {"tags": ["b=2"], "persist": True}, "tags"),
+    ("tags.set", {"tags": ["b=2"]}, "tags"),
     ("tags.remove", {"tags": ["b"]}, "tags"),
     ("drain", {}, "tags"),
     ("drain", {"on": False}, "tags"),
@@ -350,7 +349,7 @@ class Synced(RunCase):
         """One request for each file."""
         return {"kept": lambda: keep(a, b"x"),
                 "values": lambda: a.call("set", key="db/primary", value="db2"),
-                "tags": lambda: a.call("tags.set", tags=["b=2"], persist=True),
+                "tags": lambda: a.call("tags.set", tags=["b=2"]),
                 "decisions": lambda: a.call("network.role", member="beta", name="web"),
                 "runs": lambda: a.call("run.record", run=RUN, command=["true"]),
                 "readers": lambda: a.call("subscribe", topics=["jobs"], name="worker")}
@@ -425,7 +424,7 @@ class Synced(RunCase):
         a.stop()
         self.assertEqual(kept(a.start()), [])
         limit_files(a, 1)
-        self.assertRaisesRegex(Refused, "cannot_write_state", a.call, "tags.set", tags=["a=1"], persist=True)
+        self.assertRaisesRegex(Refused, "cannot_write_state", a.call, "tags.set", tags=["a=1"])
         self.assertIn("disk", findings(a))
         limit_files(a, resource.RLIM_INFINITY)
         eventually(lambda: "disk" not in findings(a), "the health to recover")

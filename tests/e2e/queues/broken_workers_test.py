@@ -213,12 +213,13 @@ class GroupsSpeakUp(JobsCase):
         publish(b, range(7))
         eventually(lambda: group_on(b).get("waiting") == 7, "b to have the count")
 
-    def test_leaving_the_network_warns_of_the_jobs(self):
+    def test_leaving_the_network_is_refused_while_jobs_wait(self):
         a, = self.network_of("a")
         self.worker(a, group="work").stop()
         publish(a, range(7))
         eventually(lambda: group_on(a)["waiting"] == 7, "the jobs to wait")
-        self.assertRegex(a.call("network.leave")["warnings"][0], "7 jobs may never be done.*--queue")
+        self.assertRegex(a.command("network", "leave").stderr, "7 jobs may never be done.*--queue.*leave --yes")
+        self.assertEqual(group_on(a)["waiting"], 7)
 
     def test_a_new_group_says_what_its_predecessor_has_left(self):
         a, old, new = self.network_of("a", "old", "new")

@@ -90,13 +90,12 @@ TEST_CASE("ping wants a sensible count") {
     CHECK(run("ping").exit_code == 2);
 }
 
-TEST_CASE("tags are printed as they are written, and a change of run time is said to be one") {
+TEST_CASE("tags are printed as they are written") {
     FakeDaemon daemon(pongs({kTags}), 2);
     const Outcome outcome = ask(daemon, "tags");
     CHECK(outcome.exit_code == 0);
     CHECK(outcome.out == "role=db\n");
-    CHECK_THAT(outcome.err,
-               Catch::Contains("until the daemon stops") && Catch::Contains("node.tags"));
+    CHECK(outcome.err.empty());
     CHECK(Json::parse(ask(daemon, "tags --json").out)["tags"]["role"] == "db");
 }
 

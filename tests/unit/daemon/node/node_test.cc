@@ -238,32 +238,9 @@ TEST_CASE("a file that has gone changes nothing", "[host][node]") {
     REQUIRE(f.node->config().node.name == "alpha");
 }
 
-TEST_CASE("tags set at run time stay until the file has others, and are there at the end",
-          "[host][node]") {
-    Fixture f;
-    f.config.node.tags = {{"role", "web"}};
-    f.open();
-    REQUIRE_FALSE(f.node->create_network("office", {}, ""));
-    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}, {}));
-    REQUIRE(f.node->tags() == std::vector<config::Tag>{{"role", "db"}});
-    for (int i = 0; i < 5; ++i) f.loop.run_once();
-    REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
-
-    f.write_config("[node.tags]\nrole = \"web\"\n[flood]\nlifetime = \"30s\"\n");
-    REQUIRE(f.node->reload().is_ok);
-    for (int i = 0; i < 5; ++i) f.loop.run_once();
-    REQUIRE(f.node->snapshot().members[0].tags == std::vector<config::Tag>{{"role", "db"}});
-
-    f.write_config("[node.tags]\nrole = \"cache\"\n");
-    REQUIRE(f.node->reload().is_ok);
-    for (int i = 0; i < 5; ++i) f.loop.run_once();
-    REQUIRE(f.node->tags() == std::vector<config::Tag>{{"role", "cache"}});
-    REQUIRE(f.node->snapshot().members[0].tags == f.node->tags());
-}
-
 TEST_CASE("persistent tags outlast a reload with other tags", "[host][node]") {
     Fixture f;
-    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}, {"load", "high"}}, {{"role", "db"}}));
+    REQUIRE_FALSE(f.node->set_tags({{"role", "db"}}, {{"role", "db"}}));
     f.write_config("[node.tags]\nrole = \"web\"\nsite = \"a\"\n");
     REQUIRE(f.node->reload().is_ok);
     REQUIRE(f.node->tags() == std::vector<config::Tag>{{"role", "db"}, {"site", "a"}});
