@@ -47,15 +47,21 @@ TransferOptions& add_transfer(CLI::App& verb, Globals& globals, const char* file
 }  // namespace
 
 void add_backup(CLI::App& app, Globals& globals) {
-    add_transfer(*app.add_subcommand("backup", "Save this host's keys, state and jobs to a file"),
-                 globals, "Backup file to write; - is standard output", back_up,
-                 "no backup was made: ");
+    CLI::App& saving =
+        *app.add_subcommand("backup", "Save this host's keys, state and jobs to a file");
+    TransferOptions& saved =
+        add_transfer(saving, globals, "Backup file to write; - is standard output", back_up,
+                     "no backup was made: ");
+    saving.add_flag("--this-host-only", saved.is_this_host_only,
+                    "Save this host although it lacks the jobs of some queues");
 
     CLI::App& restoring =
         *app.add_subcommand("restore", "Replace the state of the stopped daemon by a backup");
     TransferOptions& restored =
         add_transfer(restoring, globals, "Backup file to read; - is standard input", restore,
                      "nothing was restored: ");
+    restoring.add_flag("--yes", restored.is_confirmed,
+                       "Confirm taking the identity of another host, which must be off");
     restoring.add_flag("--user", restored.is_of_user,
                        "Restore the state of your own daemon, which runs as hearsayd --user");
     restoring
@@ -73,8 +79,9 @@ void add_backup(CLI::App& app, Globals& globals) {
             "--queue", imported.queue,
             "Import only this queue of a backup, or import a renamed database into this queue")
         ->type_name("NAME");
-    importing.add_flag("--yes", imported.is_confirmed,
-                       "Import the jobs of another network without asking at a terminal");
+    importing.add_flag(
+        "--yes", imported.is_confirmed,
+        "Confirm importing another network's jobs, or a database that may lack some");
 }
 
 }  // namespace hearsay::client

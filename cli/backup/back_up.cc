@@ -12,6 +12,7 @@
 #include "cli/backup/transfer.h"
 #include "cli/image/inventory.h"
 #include "cli/image/queued_jobs.h"
+#include "cli/shared/sending.h"
 #include "config/text/timestamp.h"
 #include "os/atomic_file.h"
 #include "os/clock.h"
@@ -54,6 +55,32 @@ std::vector<OpenStateFile> open_state_files(const Directory& state) {
     if (std::ranges::count(files, "identity", &OpenStateFile::name) == 0)
         throw std::runtime_error(state.path_of("identity") + " is missing or damaged");
     return files;
+}
+
+// A holder that is filling or failing lacks jobs, but still has the best copy if no other is whole.
+bool has_jobs_of(const api::Queue& queue, const std::string& self) {
+    const auto own = std::ranges::find(queue.holders, self, &api::QueueHolder::id);
+    if (own == queue.holders.end()) return queue.holders.empty();
+    return own->state == "ok" ||
+           std::ranges::count(queue.holders, "ok", &api::QueueHolder::state) == 0;
+}
+
+void require_all_queues(Visit& visit, const TransferOptions& options) {
+    const std::string self = visit.ask("key").value("node", "");
+    std::string missing;
+    for (const api::Queue& queue : visit.ask<api::Queues>().queues) {
+        if (has_jobs_of(queue, self)) continue;
+        api::Texts holders;
+        for (const api::QueueHolder& holder : queue.holders)
+            holders.push_back(holder.label +
+                              (holder.state == "ok" ? "" : " (" + holder.state + ")"));
+        missing += "\n  " + printable(queue.name + ", held by " + all_of(holders));
+    }
+    if (missing.empty()) return;
+    throw Stop{kExitRefused,
+               "no backup was made: this host lacks the jobs of these queues:" + missing +
+                   "\nBack up a holder of each. To save only what this host has: " +
+                   confirmed_command("backup", options)};
 }
 
 // Writes the backup, and tells the daemon how far it has got, since the queues' logs grow until the
@@ -176,6 +203,7 @@ void back_up(const Globals& globals, const TransferOptions& options) {
         !is_piped && exists(status) && !std::filesystem::is_regular_file(status))
         throw std::runtime_error(options.file + " is not a regular file; - is standard output");
     StateSession session(globals, "backup.begin");
+    if (!options.is_this_host_only) require_all_queues(session.visit, options);
     if (is_piped) return void(write_backup(session, STDOUT_FILENO, "the output"));
     const std::uint64_t size = replace_backup(session, options.file);
     if (options.is_json) return print_json({{"bytes", size}});

@@ -41,8 +41,12 @@ std::string BackupContents::network_text(const std::string& id) const {
                                                                   : id;
 }
 
+std::string BackupContents::host_name() const {
+    return text_at(text_of_entry(kOriginEntry), "host");
+}
+
 std::string BackupContents::origin_text() const {
-    const std::string host = text_at(text_of_entry(kOriginEntry), "host");
+    const std::string host = host_name();
     const std::string time = text_at(text_of_entry(kOriginEntry), "time");
     const std::string key = key_in_identity(text_of_entry("identity"));
     std::string text = "the host " + (host.empty() ? key : host + " (" + key + ")");

@@ -22,6 +22,8 @@ public:
     const std::map<std::string, std::uint64_t>& sizes() const { return sizes_; }
     // The content of the entry "identity", "network" or "queues"; empty: there is none.
     std::string_view text_of_entry(const std::string& name) const;
+    // The name that the backup's host had; empty: the backup does not say.
+    std::string host_name() const;
     // "the host NAME (KEY) in the network NAME (ID), made at TIME", as far as that is known.
     std::string origin_text() const;
     // Adds the name to the id of a network, if it is the one that the host was in.

@@ -1,8 +1,4 @@
 // `queue import`: gives the daemon a copy of each database, whose jobs it takes page by page.
-#include <poll.h>
-#include <unistd.h>
-
-#include <array>
 #include <cstdio>
 #include <filesystem>
 #include <set>
@@ -13,9 +9,10 @@
 #include "cli/backup/contents.h"
 #include "cli/backup/disk_room.h"
 #include "cli/backup/file_kind.h"
+#include "cli/backup/queue_settings.h"
 #include "cli/backup/transfer.h"
 #include "cli/shared/sending.h"
-#include "config/text/duration.h"
+#include "crypto/network.h"
 #include "os/signals.h"
 
 namespace hearsay::client {
@@ -35,15 +32,20 @@ struct DatabaseCompanions {
     bool has_mark = false;
 };
 
+// Of jobs/NETWORK/NAME.db.
+std::string network_of_database(const std::filesystem::path& path) {
+    return path.parent_path().filename();
+}
+
 // Of .../NAME.db, also with a further suffix.
 std::string queue_of_database(const std::filesystem::path& path) {
     const std::string name = path.filename();
     return name.substr(0, name.rfind(".db"));
 }
 
-void warn_of_missing_log(const std::string& database, const char* cause) {
-    warn_once(cause + std::string("; copy ") + database + kDatabaseLog + " and " + database +
-              kDatabaseMark + " beside the database and import it again, or use `hearsay backup`");
+std::string missing_log_text(const std::string& database, const char* cause) {
+    return std::string("jobs may be missing, as ") + cause + "; copy " + database + kDatabaseLog +
+           " and " + database + kDatabaseMark + " beside the database, or use `hearsay backup`";
 }
 
 // A log can have all that a damaged database has lost, so with one the daemon has to look.
@@ -58,21 +60,6 @@ void check_database(const Source& source, const DatabaseCompanions& beside, bool
     }
     if (!has_name && options.queue.empty())
         throw std::runtime_error("a database on standard input or a pipe needs --queue NAME");
-    if (!beside.has_log && !beside.has_mark)
-        warn_of_missing_log(has_name ? options.file : options.queue + ".db",
-                            "jobs may be missing, as the newest ones can be in the database's log");
-}
-
-// Only a person at a terminal is asked. A script, also one in the background, goes on.
-bool is_confirmed_at(int terminal) {
-    const pid_t foreground = tcgetpgrp(terminal);
-    if (isatty(terminal) == 0 || isatty(STDERR_FILENO) == 0 ||
-        (foreground > 0 && foreground != getpgrp()))
-        return true;
-    advise("Import them? [y/N] ");
-    while (!await_file(terminal, POLLIN, -1)) continue;
-    std::array<char, 64> typed{};
-    return read(terminal, typed.data(), typed.size()) > 0 && (typed[0] == 'y' || typed[0] == 'Y');
 }
 
 class JobImport {
@@ -98,7 +85,7 @@ public:
         return Source(std::move(stored));
     }
 
-    void take_database(Source& database, const DatabaseCompanions& beside) {
+    void take_database(Source& database, const DatabaseCompanions& beside, bool has_name) {
         const std::filesystem::path whole = std::filesystem::absolute(options_.file);
         if (const auto state = Directory::open(whole.parent_path() / "../../"))
             add_networks(state->start_of(SavedQueues::kFileName, SavedQueues::kFileSizeMax));
@@ -113,8 +100,18 @@ public:
         if (companion) companion->read(companion->size(), begin_copy(suffix));
         const std::string queue =
             options_.queue.empty() ? queue_of_database(options_.file) : options_.queue;
-        confirm_networks(former_networks_of_copy(queue));
-        import_copy(queue, size);
+        const api::ImportedJobs first_page = look_at_copy(queue);
+        const api::Texts& former = first_page.former_networks;
+        const std::string name = has_name ? options_.file : queue + ".db";
+        api::Texts doubts = doubts_about_networks(former);
+        if (!companion)
+            doubts.push_back(
+                missing_log_text(name, "the newest ones can be in the database's log"));
+        if (first_page.is_behind)
+            doubts.push_back(missing_log_text(name, "the database is behind its mark"));
+        require_confirmation(doubts);
+        const std::string own = own_network_ ? own_network_->id : "";
+        import_copy(former.empty() ? own : former.front(), queue, size);
     }
 
     void take_backup(Source& source) {
@@ -127,10 +124,10 @@ public:
         std::set<std::string> others;
         for (const auto& [name, size] : databases) {
             require_room(size);
-            const std::string id = std::filesystem::path(name).parent_path().filename();
+            const std::string id = network_of_database(name);
             if (own_network_ && id != own_network_->id) others.insert(contents.network_text(id));
         }
-        confirm_networks({others.begin(), others.end()});
+        require_confirmation(doubts_about_networks({others.begin(), others.end()}));
 
         for (ArchiveReader archive(source); const auto name = archive.next();) {
             const bool is_log = name->ends_with(kDatabaseLog);
@@ -140,7 +137,7 @@ public:
             archive.read(begin_copy(is_log ? kDatabaseLog : ""));
             // A log follows its database.
             if (!contents.sizes().contains(*name + kDatabaseLog))
-                import_copy(queue_of_database(*name), database->second);
+                import_copy(network_of_database(*name), queue_of_database(*name), database->second);
         }
     }
 
@@ -160,31 +157,14 @@ private:
         if (!saved) return;
         for (const auto& queue : saved->queues) {
             networks_.insert(crypto::base32(queue.network));
-            records_[queue.name] = queue.record;
-        }
-    }
-
-    // The backlog would hit at once whatever those limits have protected.
-    void warn_of_lost_limits(const std::string& name) {
-        const api::QueueRecord& had = records_[name];
-        if (had.max_running == 0 && had.max_rate.per_day == 0) return;
-        for (const api::Queue& queue : session_.visit.ask<api::Queues>().queues) {
-            std::string lost;
-            if (had.max_running > 0 && queue.max_running == 0)
-                lost += " --max-running " + std::to_string(had.max_running);
-            if (had.max_rate.per_day > 0 && queue.max_rate.per_day == 0)
-                lost += " --max-rate " + config::format_job_rate(had.max_rate.per_day);
-            if (queue.name == name && !lost.empty())
-                warn_once(
-                    "an import brings no settings; to restore the limits that the queue had, "
-                    "run `hearsay queue set " +
-                    printable(name) + lost + '`');
+            const std::string id = crypto::network_tag_text(crypto::NetworkId::from(queue.network));
+            if (queue.record.exists()) records_[{id, queue.name}] = queue.record;
         }
     }
 
     void warn_of_pause(const std::string& name) {
         for (const api::Queue& queue : session_.visit.ask<api::Queues>().queues)
-            if (queue.name == name && queue.is_keyed && queue.is_paused)
+            if (queue.name == name && queue.is_paused)
                 warn_once("the queue is paused; when all its jobs are imported, run `hearsay " +
                           ("queue resume " + printable(name)) + '`');
     }
@@ -203,24 +183,27 @@ private:
     }
 
     // A database does not say whose it is, but the signatures of its first jobs do.
-    api::Texts former_networks_of_copy(const std::string& queue) try {
-        return session_.visit
-            .ask<api::ImportedJobs>({{"queue", queue}, {"networks", networks_}, {"look", true}})
-            .former_networks;
+    api::ImportedJobs look_at_copy(const std::string& queue) try {
+        return session_.visit.ask<api::ImportedJobs>(
+            {{"queue", queue}, {"networks", networks_}, {"look", true}});
     } catch (const Stop& stop) {
         if (stop.exit_code != kExitRefused) throw;
         return {};  // the import is going to report it
     }
 
-    void confirm_networks(const api::Texts& others) const {
-        if (others.empty() || !own_network_) return;
-        warn_once("the file has queues of another network, " + all_of(others) +
-                  ", and this host is in " + own_network_->name + " (" + own_network_->id +
-                  "); workers here will run their jobs");
-        if (options_.is_confirmed || options_.is_json) return;
-        // While standard input has the file, the answer comes from the terminal of the messages.
-        if (!is_confirmed_at(options_.file == "-" ? STDERR_FILENO : STDIN_FILENO))
-            throw Stop{kExitRefused, "nothing was imported"};
+    api::Texts doubts_about_networks(const api::Texts& others) const {
+        if (others.empty() || !own_network_) return {};
+        return {"the file has queues of another network, " + all_of(others) +
+                ", and this host is in " + own_network_->name + " (" + own_network_->id +
+                "); workers here would run their jobs"};
+    }
+
+    void require_confirmation(const api::Texts& doubts) const {
+        if (doubts.empty() || options_.is_confirmed) return;
+        std::string text = "nothing was imported:";
+        for (const std::string& doubt : doubts) text += "\n  " + printable(doubt);
+        throw Stop{kExitRefused, text + "\nTo import the file as it is: " +
+                                     confirmed_command("queue import", options_)};
     }
 
     // The jobs may all be there already, so only the first page is sure to need room beside the
@@ -258,11 +241,13 @@ private:
     }
 
     // One queue that fails does not keep the others from being imported.
-    void import_copy(const std::string& queue, std::uint64_t size) {
+    void import_copy(const std::string& network, const std::string& queue, std::uint64_t size) {
         const std::string label = printable(queue) + ": ";
         api::ImportedJobs all;
         try {
-            warn_of_lost_limits(queue);
+            // The settings come first, or the backlog would hit whatever the limits protect.
+            if (const auto saved = records_.find({network, queue}); saved != records_.end())
+                restore_queue_settings(session_.visit, queue, saved->second);
             do {
                 const auto page = session_.visit.ask<api::ImportedJobs>(
                     {{"queue", queue}, {"networks", networks_}});
@@ -270,9 +255,6 @@ private:
                        all.not_admitted + page.not_admitted, all.known + page.known,
                        all.unreadable + page.unreadable,     page.left};
                 progress_.tell(label + std::to_string(all.left) + " jobs to go");
-                if (page.is_behind)
-                    warn_of_missing_log(options_.file,
-                                        "jobs may be missing, as the database is behind its mark");
                 if (os::deferred_signal() != 0) throw std::runtime_error("it was interrupted");
                 if (page.left > 0 && page.imported + page.forwarded > 0) require_page_room(size);
             } while (all.left > 0);
@@ -306,7 +288,8 @@ private:
     DiskRoom room_{session_.state.descriptor(), session_.state.path(), true};
     SlowProgress progress_;
     std::set<std::string> networks_;
-    std::map<std::string, api::QueueRecord> records_;  // by name; the file's override this host's
+    // By the id of the network and the name of the queue. The file's override this host's.
+    std::map<std::pair<std::string, std::string>, api::QueueRecord> records_;
     os::FileDescriptor copy_;
     Json results_ = Json::array();
     std::string problems_;
@@ -327,7 +310,7 @@ void import_jobs(const Globals& globals, const TransferOptions& options) {
     else
         check_database(source, beside, has_name, options);
     if (!source.is_file()) source = jobs.store_piped(source);
-    is_backup ? jobs.take_backup(source) : jobs.take_database(source, beside);
+    is_backup ? jobs.take_backup(source) : jobs.take_database(source, beside, has_name);
     jobs.finish();
 }
 

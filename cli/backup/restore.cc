@@ -2,6 +2,8 @@
 #include <pwd.h>
 #include <unistd.h>
 
+#include <array>
+#include <climits>
 #include <cstdio>
 #include <cstdlib>
 #include <filesystem>
@@ -39,22 +41,38 @@ Directory lock_state_directory(const std::string& path) {
     return state;
 }
 
-void tell_origin(const BackupContents& contents, const Directory& state) {
-    std::string text = "This is a backup of " + contents.origin_text() + ".\n";
+std::string name_of_this_host(const config::Config& config) {
+    if (!config.node.name.empty()) return config.node.name;
+    std::array<char, HOST_NAME_MAX + 1> name{};
+    return gethostname(name.data(), name.size() - 1) == 0 ? name.data() : "";
+}
+
+// Without a daemon, nothing shows whether the backup's host still runs. So only that host itself
+// needs no confirmation. It is known by its identity, or by its name if it has lost its state.
+void check_origin(const BackupContents& contents, const Directory& state,
+                  const config::Config& config, const TransferOptions& options) {
+    advise("This is a backup of " + contents.origin_text() + ".\n");
     const std::string own = key_in_identity(state.start_of("identity", kSmallStateMax));
-    if (!own.empty() && own != key_in_identity(contents.text_of_entry("identity")))
-        text += "It replaces this host's identity, " + own +
-                ". Do not start hearsay here while the host of the backup runs.\n";
-    advise(text);
+    const std::string name = name_of_this_host(config);
+    const bool is_same_host = own.empty()
+                                  ? !name.empty() && name == contents.host_name()
+                                  : own == key_in_identity(contents.text_of_entry("identity"));
+    if (is_same_host || options.is_confirmed) return;
+    throw std::runtime_error(
+        "this host, " + name + (own.empty() ? "" : " (" + own + ")") +
+        ", would take the identity of the backup's host, and two hosts with one identity displace "
+        "each other. Once the backup's host is off for good, run: " +
+        confirmed_command("restore", options));
 }
 
 // A file is checked whole before a byte is written. A pipe can only be checked as it is unpacked.
-void unpack_backup(Source& source, const Directory& state) {
+void unpack_backup(Source& source, const Directory& state, const config::Config& config,
+                   const TransferOptions& options) {
     const DiskRoom room(state.descriptor(), state.path(), false);
     BackupContents contents;
     if (source.is_file()) {
         contents = BackupContents::of(source);
-        tell_origin(contents, state);
+        check_origin(contents, state, config, options);
         std::uint64_t total = 0;
         for (const auto& [name, size] : contents.sizes()) total += size;
         room.require(total);
@@ -80,7 +98,7 @@ void unpack_backup(Source& source, const Directory& state) {
         sync_file(file.get());
         folder.sync();
     }
-    if (!source.is_file()) tell_origin(contents, state);
+    if (!source.is_file()) check_origin(contents, state, config, options);
 }
 
 // 0: there is none. The number follows the file's first line.
@@ -158,7 +176,7 @@ void restore(const Globals& globals, const TransferOptions& options) {
     state.remove(kUnpackedStateFolder, failures);
     if (!failures.empty()) throw std::runtime_error(failures.front());
     try {
-        unpack_backup(source, state);
+        unpack_backup(source, state, config, options);
     } catch (const std::runtime_error&) {
         state.remove(kUnpackedStateFolder, failures);
         if (is_new) rmdir(config.node.state_dir.c_str());

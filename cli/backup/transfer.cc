@@ -2,6 +2,9 @@
 
 #include <stdexcept>
 
+#include "config/text/escape.h"
+#include "config/text/hint.h"
+
 namespace hearsay::client {
 namespace {
 
@@ -17,6 +20,16 @@ Directory open_state(const api::StatePlace& place) {
 }
 
 }  // namespace
+
+std::string confirmed_command(const std::string& verb, const TransferOptions& options) {
+    std::string command = config::hint::sudo() + "hearsay " + verb;
+    if (!options.queue.empty()) command += " --queue " + config::shell_word(options.queue);
+    if (!options.config_file.empty())
+        command += " --config " + config::shell_word(options.config_file);
+    if (options.is_of_user) command += " --user";
+    return printable(command + (verb == "backup" ? " --this-host-only " : " --yes ") +
+                     config::shell_word(options.file));
+}
 
 StateSession::StateSession(const Globals& globals, const char* operation)
     : visit(globals, kTransferTimeoutMs),

@@ -15,14 +15,18 @@ struct TransferOptions {
     std::string file;
     std::string config_file;  // of `restore`, as is:
     bool is_of_user = false;
-    std::string queue;  // of `queue import`, as is:
-    bool is_confirmed = false;
+    std::string queue;               // of `queue import`
+    bool is_confirmed = false;       // of `restore` and `queue import`
+    bool is_this_host_only = false;  // of `backup`
     bool is_json = false;
 };
 
 void back_up(const Globals& globals, const TransferOptions& options);
 void restore(const Globals& globals, const TransferOptions& options);
 void import_jobs(const Globals& globals, const TransferOptions& options);
+
+// For a refusal: the command that was typed, with the option that overrules the refusal.
+std::string confirmed_command(const std::string& verb, const TransferOptions& options);
 
 // A connection to the daemon, and its state directory.
 struct StateSession {

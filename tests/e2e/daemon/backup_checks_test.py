@@ -5,7 +5,6 @@ import gzip
 import io
 import lzma
 import os
-import pty
 import shutil
 import signal
 import sqlite3
@@ -17,7 +16,7 @@ import time
 from support import machine
 from support.api import Refused
 from support.harness import key_of
-from support.jobs import JobsCase, count_on, publish
+from support.jobs import JobsCase, count_on, publish, queue_on
 from support.waiting import PATIENCE, eventually
 from support.years import Calendar
 
@@ -54,7 +53,7 @@ class BackupCase(JobsCase):
 
 
 class Files(BackupCase):
-    def test_a_database_without_its_log_is_imported_with_a_warning(self):
+    def test_a_database_without_its_log_needs_confirmation(self):
         a, = self.queue_network("a")
         publish(a, [0])
         self.restart(a)
@@ -65,55 +64,53 @@ class Files(BackupCase):
             (folder := a.folder / f"copy{len(warning)}").mkdir()
             for suffix in suffixes:
                 shutil.copy(f"{database}{suffix}", folder)
-            done = a.command("queue", "import", folder / "work.db", check=True)
+            done = a.command("queue", "import", folder / "work.db")
+            if warning:
+                self.assertEqual((done.returncode, done.stdout), (1, ""))
+                self.assertRegex(done.stderr, f"(?s){warning}; copy .*work.db-wal and .*work.db-mark.*import --yes ")
+                done = a.command("queue", "import", "--yes", folder / "work.db")
+            self.assertEqual((done.returncode, done.stderr), (0, ""))
             self.assertIn(f"{jobs} already there", done.stdout)
-            self.assertRegex(done.stderr, f"{warning}; copy .*work.db-wal and .*work.db-mark" if warning else "^$")
         a.stop()
         for suffix in ("", "-mark"):
             shutil.copy(f"{database}{suffix}", a.folder)
         self.assertEqual(a.start().command("queue", "import", a.folder / "work.db", check=True).stderr, "")
 
-    def at_terminal(self, host, answer, *words, **options):
-        """The exit code, and all that the terminal shows."""
-        ours, theirs = pty.openpty()
-        self.addCleanup(os.close, ours)
-        self.addCleanup(os.close, theirs)
-        os.write(ours, answer)
-        code = subprocess.call(host.command_line("queue", "import", *words), timeout=PATIENCE, stdout=theirs,
-                               stderr=theirs, **{"stdin": theirs, **options})
-        os.write(theirs, b"END")
-        shown = b""
-        while not shown.endswith(b"END"):
-            shown += os.read(ours, 4096)
-        return code, shown.decode()
-
-    def test_another_network_is_named_and_a_person_is_asked(self):
-        staging, file = self.backed_up("staging")
+    def test_the_jobs_of_another_network_need_confirmation_and_bring_their_limits(self):
+        staging, = self.queue_network("staging", max_rate=2, max_jobs=50)
+        publish(staging, range(20))
+        staging.command("backup", file := staging.folder / "backup", check=True)
         other, (database,) = network_id(staging), staging.state.glob("jobs/*/work.db")
-        self.assertNotIn("another network", self.at_terminal(staging, b"", file)[1])
         staging.stop()
-        production, = self.queue_network("production")
-        for words, options in (([file], {}), ([database], {}), (["-"], {"stdin": self.enterContext(file.open())})):
-            code, shown = self.at_terminal(production, b"\n", *words, **options)
-            self.assertEqual(code, 1, shown)
-            self.assertRegex(shown, rf"(?s)another network, .*{other}.*{network_id(production)}.*\[y/N\] .*nothing was")
-        self.assertEqual(count_on(production, "waiting"), 0)
-        self.assertIn("imported 20 jobs", self.at_terminal(production, b"y\n", file)[1])
-        self.assertIn("20 already there", self.at_terminal(production, b"", "--yes", file)[1])
-        self.assertIn(f"another network, office ({other})", production.command("queue", "import", file,
-                                                                               check=True).stderr)
+        production, = self.queue_network("production", max_jobs=9000)
+        for words in ([file], [database], ["-"], ["--json", file]):
+            code, said = run(production, "queue", "import", *words, input=file.read_bytes())
+            self.assertEqual(code, 1, said)
+            self.assertRegex(said, rf"(?s)nothing was.*another network, .*{other}.*{network_id(production)}.*--yes")
+        self.assertEqual((count_on(production, "waiting"), queue_on(production).get("max_rate")), (0, None))
+        for source in (database, file):
+            production.command("queue", "import", "--yes", source, check=True)
+            self.await_count([production], waiting=20)
+            self.assertEqual([queue_on(production)[key] for key in ("max_rate", "max_jobs")], [2, 9000])
+            production.call("queue.set", queue="work", max_rate=0)
 
-    def test_restore_says_whose_backup_it_is(self):
+    def test_restore_says_whose_backup_it_is_and_takes_no_identity_unasked(self):
         a, file = self.backed_up("a")
         b, = self.queue_network("b")
         origin = rf"^This is a backup of the host a \({key_of(a)[:8]}\w*\) in the network office \({network_id(a)}\)"
-        replaced = f"It replaces this host's identity, {key_of(b)[:8]}"
         b.stop()
-        said = b.command(*restoring(b), file, check=True).stderr
+        for has_identity in (True, False):
+            if not has_identity:
+                shutil.rmtree(b.state)
+            before = sorted(b.state.rglob("*"))
+            for name in (file, "-"):
+                code, said = run(b, *restoring(b), name, input=file.read_bytes())
+                self.assertEqual((code, sorted(b.state.rglob("*"))), (1, before), said)
+                self.assertRegex(said, "nothing was restored: this host, b.* hearsay restore --config .* --yes ")
+        said = b.command(*restoring(b), "--yes", file, check=True).stderr
         self.assertRegex(said, origin + rf", made at {time.localtime().tm_year}-\d\d-\d\d \d\d:\d\d")
-        self.assertIn(replaced, said)
         code, said = run(b, *restoring(b), "-", input=file.read_bytes())
-        self.assertEqual((code, "the host a" in said, "replaces" in said), (0, True, False), said)
+        self.assertEqual((code, "the host a" in said), (0, True), said)
         self.assertFalse((b.state / "backup.json").exists())
 
     def test_import_reads_standard_input(self):
@@ -124,7 +121,9 @@ class Files(BackupCase):
         self.restart(a)
         database = next(a.state.glob("jobs/*/work.db")).read_bytes()
         self.assertIn("needs --queue", run(a, "queue", "import", "-", input=database)[1])
-        self.assertIn("20 already there", run(a, "queue", "import", "--queue", "work", "-", input=database)[1])
+        words = ("queue", "import", "--queue", "work", "-")
+        self.assertIn("jobs may be missing", run(a, *words, input=database)[1])
+        self.assertIn("20 already there", run(a, *words, "--yes", input=database)[1])
         self.assertEqual(list(a.state.glob("import*")), [])
 
     def test_what_has_become_of_a_file_is_named(self):

@@ -123,6 +123,19 @@ class Backups(JobsCase):
         a.command("queue", "import", *a.state.glob("before-restore/jobs/*/work.db"), check=True)
         self.assert_done([self.worker(a)], [1])
 
+    def test_a_host_that_lacks_the_jobs_of_a_queue_names_the_holders_and_writes_nothing(self):
+        a, b = self.queue_network("a", "b", holders=["a"])
+        publish(a, range(5))
+        file = b.folder / "host.backup"
+        for name in (file, "-"):
+            refused = b.command("backup", name)
+            self.assertEqual((refused.returncode, refused.stdout, file.exists()), (1, "", False))
+            self.assertRegex(refused.stderr, f"(?s)work, held by a\n.*hearsay backup --this-host-only {name}\n")
+        b.command("backup", "--this-host-only", file, check=True)
+        b.stop()
+        self.restore_on_new_disk(b, file)
+        self.back_up(a)
+
     def test_a_token_outside_the_state_directory_returns(self):
         token = f"{self.folder}/token"
         a, = self.network_of("a", config=f'[network]\nfile = "{token}"\n')

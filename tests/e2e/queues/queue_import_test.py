@@ -1,5 +1,6 @@
 """`hearsay queue import`, and moving queues to a new network."""
 import json
+import shutil
 import signal
 import unittest
 
@@ -22,7 +23,6 @@ class Importing(JobsCase):
         file = a.folder / "backup"
         a.command("backup", file, check=True)
         a.call("queue.delete", queue="work")
-        self.assertIn("hearsay queue create", a.command("queue", "import", file).stderr)
         self.restart(a)
         a.call("queue.create", queue="work", topics=["jobs/*"])
         self.assertEqual(self.imported(a, file), {"imported": 20})
@@ -34,6 +34,21 @@ class Importing(JobsCase):
         self.assertEqual(self.imported(a, file), {"known": 20})
         file.write_bytes(file.read_bytes()[:-1])
         self.assertIn("truncated", a.command("queue", "import", file).stderr)
+
+    def test_a_backup_brings_a_missing_queue_back_with_its_settings(self):
+        a, = self.queue_network("a", max_jobs=500, max_running=4, max_rate=50, keyed=True, expires=86400)
+        a.call("queue.set", queue="work", topics=["jobs/*", "extra"], attempts=3)
+        publish(a, range(20), job_key="k")
+        keys = ("topics", "fixed_topics", "max_jobs", "max_running", "max_rate", "keyed", "expires", "attempts")
+        settings = [queue_on(a)[key] for key in keys]
+        a.command("backup", file := a.folder / "backup", check=True)
+        self.restart(a)
+        database = shutil.copy(*a.state.glob("jobs/*/work.db"), a.folder)
+        a.call("queue.delete", queue="work")
+        self.assertIn("hearsay queue create", a.command("queue", "import", "--yes", database).stderr)
+        self.assertIn("Created the queue work", a.command("queue", "import", file, check=True).stderr)
+        self.assertEqual([queue_on(a)[key] for key in keys], settings)
+        self.assert_done([self.worker(a)], range(20))
 
     def test_a_host_that_is_no_holder_claims_no_job_as_imported(self):
         a, b = self.queue_network("a", "b", holders=["a"])
@@ -56,7 +71,8 @@ class Importing(JobsCase):
         file = a.folder / "rescued"
         file.write_bytes(damaged := bytes(100) + database.read_bytes()[100:].replace(b"1004 ", b"9999 "))
         a.start().call("queue.create", queue="other", topics=["jobs/*"])
-        self.assertEqual(self.imported(a, file, "--queue", "other", code=1), {"imported": 4, "unreadable": 1})
+        self.assertEqual(self.imported(a, file, "--yes", "--queue", "other", code=1),
+                         {"imported": 4, "unreadable": 1})
         self.assertEqual(file.read_bytes(), damaged)
         self.assert_done([self.worker(a, queue="other")], range(1000, 1004))
         self.assertIn("not a backup", a.command("queue", "import", a.config_file).stderr)
@@ -82,7 +98,8 @@ class Importing(JobsCase):
                          [["jobs/*"], 500, 3, True])
         self.assertEqual([queue_on(new)[key] for key in ("max_running", "max_rate", "keyed")], [50, 500.5, True])
         for host in (a, b):
-            moved = host.command("network", "join", "--replace", "--token-file", token, "--seed", new.address())
+            moved = host.command("network", "join", "--replace", "--yes", "--token-file", token,
+                                 "--seed", new.address())
             self.assertIn("queue import", moved.stderr)
         former, = (path for path in b.state.glob("jobs/*/work.db") if path.parent.name != new.call(
             "network.show")["network"]["id"])
@@ -90,9 +107,9 @@ class Importing(JobsCase):
         self.await_holders([a, b, new], 3)
         a.command("backup", a.folder / "backup", check=True)
         self.assertIn("imported 13 jobs, 1 of them as failed",
-                      new.command("queue", "import", a.folder / "backup", check=True).stdout)
+                      new.command("queue", "import", "--yes", a.folder / "backup", check=True).stdout)
         self.await_count([a, b, new], waiting=11, delayed=1, failed=1)
-        self.assertEqual(self.imported(b, former), {"known": 13})
+        self.assertEqual(self.imported(b, "--yes", former), {"known": 13})
         publish(a, [12])
         self.assertEqual(b.call("queue.retry", queue="work")["count"], 1)
         worker = self.worker(b)
@@ -109,12 +126,15 @@ class Importing(JobsCase):
         new, = self.queue_network("new")
         token = a.folder / "token"
         token.write_text(new.call("network.invite", roles=["payer"])["token"])
-        a.command("network", "join", "--replace", "--token-file", token, "--seed", new.address(), check=True)
+        move = ("network", "join", "--replace", "--token-file", token, "--seed", new.address())
+        self.assertRegex(a.command(*move).stderr, "only copy of jobs of the queue work.*join --replace --yes")
+        a.call("network.replace", token=a.call("network.token")["token"])  # its own network is no move
+        a.command(*move, "--yes", check=True)
         self.await_holders([a, new], 2)
         new.call("network.allow", topic="jobs/*", roles=["payer"])
-        self.assertIn("may publish on jobs/a", new.command("queue", "import", file).stderr)
+        self.assertIn("may publish on jobs/a", new.command("queue", "import", "--yes", file).stderr)
         new.call("network.role", member="new", name="payer")
-        self.assertEqual(self.imported(new, file), {"imported": 3})
+        self.assertEqual(self.imported(new, "--yes", file), {"imported": 3})
         self.restart(new, number=signal.SIGKILL)
         new.call("network.role", member="new", name="payer", on=False)
         worker = self.worker(new)

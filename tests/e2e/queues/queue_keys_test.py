@@ -184,22 +184,23 @@ class Keys(JobsCase):
 
         a.call("queue.create", queue="other", topics=["jobs/*"], holders=["a"])
         worker = self.worker(a, queue="other", limit=16)
-        words = ("queue", "import", f"{database}.damaged", "--queue", "other")
+        words = ("queue", "import", "--yes", f"{database}.damaged", "--queue", "other")
         self.assertIn("queue set other --keyed", a.command(*words).stderr)
         a.call("queue.set", queue="other", keyed=True)
         a.command(*words, check=True)
         self.assert_done([worker], range(20))
         self.assertEqual(worker.done, list(range(20)))
 
-    def test_a_backup_brings_the_keys_back_in_order_and_names_the_limits(self):
+    def test_a_backup_brings_the_keys_back_in_order_with_the_limits(self):
         a, = self.queue_network("a", keyed=True, max_running=4, max_rate=50)
         publish(a, range(20), job_key="k")
         a.command("backup", a.folder / "backup", check=True)
         a.call("queue.delete", queue="work")
-        a.call("queue.create", queue="work", topics=["jobs/*"], keyed=True)
+        a.call("queue.create", queue="work", topics=["jobs/*"], max_running=8)
         worker = self.worker(a, limit=16)
-        self.assertIn("queue set work --max-running 4 --max-rate 50/s`",
+        self.assertIn("its saved settings: --max-rate 50/s --keyed",
                       a.command("queue", "import", a.folder / "backup", check=True).stderr)
+        self.assertEqual([queue_on(a)[key] for key in ("max_running", "max_rate", "keyed")], [8, 50, True])
         self.assert_done([worker], range(20))
         self.assertEqual(worker.done, list(range(20)))
 
@@ -219,7 +220,8 @@ class Keys(JobsCase):
             self.assertGreater(api.call("import.page", queue="other")["left"], 0)
         self.assertIn("queue other: it is paused", a.command("check").stdout)
         self.assertEqual(worker.done, [])
-        self.assertIn("queue resume other", a.command("queue", "import", copy, "--queue", "other", check=True).stderr)
+        self.assertIn("queue resume other",
+                      a.command("queue", "import", "--yes", copy, "--queue", "other", check=True).stderr)
         self.assertEqual(worker.done, [])
         a.call("queue.resume", queue="other")
         self.assert_done([worker], range(12))
