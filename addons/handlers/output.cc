@@ -15,18 +15,18 @@ constexpr std::size_t kLineMax = 4096;
 
 void Output::finish() {
     if (is_sealed_) {
-        if (left_out_ > 0 && !is_answer_)
+        if (left_out_ > 0)
             os::log_info(name_ + ": printed " + std::to_string(left_out_) +
                          " bytes for a sealed message, which are not logged");
         return;
     }
-    if (is_answer_) {
+    if (!line_.empty()) show_line();
+    if (is_answer_ && last_line_.empty()) {
         const std::string_view text =
             std::string_view(answer_).substr(0, answer_.find_last_not_of('\n') + 1);
         last_line_ = config::printable(std::string(text.substr(text.rfind('\n') + 1, kLineMax)));
     }
-    if (!line_.empty()) show_line();
-    if (left_out_ > 0 && !is_answer_)
+    if (left_out_ > 0)
         os::log_info(name_ + ": printed " + std::to_string(std::exchange(left_out_, 0)) +
                      " bytes more");
 }
@@ -34,7 +34,7 @@ void Output::finish() {
 void Output::keep(std::string_view text) {
     const std::size_t kept = std::min(text.size(), kAnswerMax - answer_.size());
     answer_ += text.substr(0, kept);
-    left_out_ += text.size() - kept;
+    is_too_long_ |= kept < text.size();
 }
 
 void Output::show(std::string_view text) {

@@ -541,6 +541,13 @@ void Runner::start(Rule& rule) {
         if (run->output.is_too_long()) answer(*run, "");
         return true;
     };
+    // Standard error is for this host's operator, and may quote a password. It is no part of a
+    // reply. Other commands have one pipe, which keeps the order of the two streams in the log.
+    if (event->is_question)
+        job.on_errors = [run](std::string_view text) {
+            run->output.take_errors(text);
+            return true;
+        };
     if (event->held_by != nullptr) {
         job.about += " of " + run->name;  // other handlers may run for the same message
         running_jobs_[job.about] = event;

@@ -30,15 +30,16 @@ class HandlersThatAnswer(HandlersCase):
 
     def test_its_output_is_the_answer_and_its_end_says_whether_it_is_good(self):
         self.handlers.write("silent", "echo silent >> $OUT", topic="load")
-        self.handlers.write("load", 'echo "$HEARSAY_NAME $HEARSAY_TOPIC $(cat)"', "answer = true",
+        self.handlers.write("load", 'echo warning >&2; echo "$HEARSAY_NAME $HEARSAY_TOPIC $(cat)"', "answer = true",
                             topic="lo*")
-        self.handlers.write("bad", "echo no disk >&2; exit 3", "answer = true", topic="bad")
-        self.handlers.write("mute", "exit 3", "answer = true", topic="mute")
+        self.handlers.write("bad", "echo password >&2; echo no disk; exit 3", "answer = true", topic="bad")
+        self.handlers.write("mute", "yes | head -c 2000000 >&2; exit 3", "answer = true", topic="mute")
         self.handlers.write("beta", "echo wrong", "answer = true", topic="private", publisher="beta")
         self.start()
         self.assertEqual(self.ask("load", b"/var"), ("ok", b"alpha load /var\n"))
         self.assertEqual(self.ask("bad"), ("error", b"no disk\n"))
         self.assertEqual(self.ask("mute"), ("error", b"ended with 3"))
+        self.assertRegex(self.handlers.log, r"(?s)load.toml: warning\n.*bad.toml: password\n")
         self.assertEqual(self.ask("private"), ("error", b"no handler of this host answers alpha"))
         self.assertEqual(self.ask("other"), ("nobody", b""))
         self.assertEqual(self.handlers.lines(), [])  # who does not answer sees no question

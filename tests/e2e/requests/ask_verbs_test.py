@@ -43,7 +43,7 @@ class Asking(Verbs):
     def test_who_is_missing_is_named(self):
         alpha, beta, gamma, delta = self.network_of("alpha", "beta", "gamma", "delta")
         self.answer(alpha, "load", "echo", "0.7")
-        self.answer(beta, "load", "sh", "-c", "echo no such disk >&2; exit 3")
+        self.answer(beta, "load", "sh", "-c", "echo no such disk; echo password >&2; exit 3")
         self.answer(gamma, "load", "sh", "-c", 'test -s /dev/stdin && sleep 60; echo quick')
         result = alpha.command("ask", "load", "slow", "--timeout", "4s")
         self.assertEqual(result.returncode, 1)
