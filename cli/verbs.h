@@ -44,6 +44,7 @@ void add_doctor(CLI::App& app, Globals& globals);
 void add_handlers(CLI::App& app, Globals& globals);
 void add_clients(CLI::App& app, Globals& globals);
 void add_drain(CLI::App& app, Globals& globals);
+void add_console(CLI::App& app, Globals& globals);
 void add_metrics(CLI::App& app, Globals& globals);
 void add_wait(CLI::App& app, Globals& globals);
 void add_check(CLI::App& app, Globals& globals);

@@ -3,7 +3,7 @@ find_package(nlohmann_json REQUIRED)
 
 # The page is part of the program: there is no folder to find, and nothing to be out of step.
 foreach(FILE page.html page.css page.js format.js table.js columns.js listings.js programs.js queue.js
-    verdict.js overview.js picture.js)
+    link.js verdict.js overview.js picture.js)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS "page/${FILE}")
   string(MAKE_C_IDENTIFIER "${FILE}" NAME)
   file(READ "page/${FILE}" ${NAME})

@@ -10,6 +10,7 @@
 
 #include "addons/duties/duty.h"
 #include "addons/services/view/offers.h"
+#include "api/json/reader.h"
 #include "api/names.h"
 #include "api/rules.h"
 #include "api/status.h"
@@ -32,6 +33,11 @@ client::Client connect(const std::string& socket) {
     client.set_timeout(kTimeoutMs);
     client.connect(socket);
     return client;
+}
+
+// Returns whether the key is that of a link.
+bool view_with(client::Client& client, const std::string& key) {
+    return flag_at(client.request("{" + view_request(key) + "}"), "valid");
 }
 
 struct Problem {
@@ -202,8 +208,9 @@ std::string text_of(const Json& json) {
 }  // namespace
 
 // page/state.d.ts describes it.
-Json Daemon::ask_state() {
+Json Daemon::ask_state(const std::string& key) {
     client::Client client = connect(socket_);
+    const bool is_valid = view_with(client, key);
     const auto status = client::ask_for<api::Status>(client);
     const auto known = client::ask_for<api::Members>(client);
     Json unknown = Json::object();
@@ -239,6 +246,7 @@ Json Daemon::ask_state() {
         if (files.is_null()) unknown["files"] = files_.problem();
     }
     return {{"running", true},
+            {"has_link", is_valid},
             {"version", status.daemon.version},
             {"uptime", seconds_json(status.daemon.uptime)},
             {"network", status.network ? document_of(*status.network) : Json()},
@@ -261,9 +269,9 @@ Json Daemon::ask_state() {
             {"unknown", std::move(unknown)}};
 }
 
-std::string Daemon::state() {
+std::string Daemon::state(const std::string& key) {
     try {
-        return text_of(ask_state());
+        return text_of(ask_state(key));
     } catch (const client::Error& error) {
         Problem problem = problem_of(error);
         return text_of({{"running", false},
@@ -273,7 +281,16 @@ std::string Daemon::state() {
     }
 }
 
-std::string Daemon::jobs(const std::string& queue) { return text_of(jobs_.json(queue)); }
+std::string Daemon::jobs(const std::string& queue, const std::string& key) {
+    return text_of(jobs_.json(queue, key));
+}
+
+bool Daemon::has_link(const std::string& key) const try {
+    client::Client client = connect(socket_);
+    return view_with(client, key);
+} catch (const client::Error&) {
+    return false;  // state() says what is wrong
+}
 
 std::string Daemon::metrics() const {
     try {

@@ -21,16 +21,19 @@ public:
     // Empty: $HEARSAY_SOCKET or the default.
     explicit Daemon(const std::string& socket) : socket_(socket), links_(socket) {}
 
-    // For the page: JSON that only it reads, and that may change with it.
-    std::string state();
+    // For the page: JSON that only it reads, and that may change with it. It has the workers'
+    // errors that the user of the link with this key may read; with an empty key, none.
+    std::string state(const std::string& key);
     // Likewise, for the page of a queue that the last state() has listed.
-    std::string jobs(const std::string& queue);
+    std::string jobs(const std::string& queue, const std::string& key);
+    // Whether `hearsay console` has printed a link with this key that has not expired.
+    bool has_link(const std::string& key) const;
     std::string metrics() const;
     // "ok", or what is wrong.
     std::string health() const;
 
 private:
-    Json ask_state();
+    Json ask_state(const std::string& key);
 
     std::string socket_;
     Links links_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "client/requests.h"
 
 namespace hearsay::web {
@@ -59,6 +60,10 @@ std::optional<Inquiry::Replies> Inquiry::read(const client::Deadline& deadline) 
         return std::move(coming_);
     }
     return std::nullopt;
+}
+
+std::string view_request(const std::string& key) {
+    return R"("op":"console.view","key":)" + json_of(key);
 }
 
 std::optional<std::string> refusal_in(const std::string& reply) {

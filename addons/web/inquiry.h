@@ -42,6 +42,10 @@ private:
     std::optional<platform::Moment> replies_asked_at_;
 };
 
+// The members of the request that has to precede all whose replies can have a worker's error. It
+// also takes away what this program's own user may see, since the console is open to everybody.
+std::string view_request(const std::string& key);
+
 // The daemon's reason if `reply` is a refusal, else nothing.
 std::optional<std::string> refusal_in(const std::string& reply);
 

@@ -9,8 +9,8 @@ constexpr std::size_t kViewedMax = 16;  // each may hold a connection to the dae
 constexpr std::chrono::seconds kJobsPause{2};
 
 // Jobs are handed out by age, so the running ones are among the first of their state.
-std::vector<std::string> requests_for(const std::string& queue) {
-    std::vector<std::string> requests;
+std::vector<std::string> requests_for(const std::string& queue, const std::string& key) {
+    std::vector<std::string> requests{view_request(key)};
     for (const char* state : {"waiting", "delayed", "failed"})
         requests.push_back(client::operation_member<api::QueueJobs>() + R"(,"limit":200,"queue":)" +
                            json_of(queue) + R"(,"state":)" + json_of(state));
@@ -24,6 +24,7 @@ Json jobs_in(const Inquiry::Replies& replies) {
     bool has_more = false;
     for (const std::string& reply : replies) {
         if (const auto why = refusal_in(reply)) return no_jobs(*why);
+        if (&reply == &replies.front()) continue;  // to view_request()
         const auto listed = client::read_reply<api::QueueJobs>(reply);
         has_more = has_more || !listed.next.empty();
         for (const api::QueueJob& job : listed.jobs)
@@ -35,8 +36,9 @@ Json jobs_in(const Inquiry::Replies& replies) {
 
 }  // namespace
 
-JobLists::Viewed::Viewed(const std::string& socket, const std::string& queue)
-    : inquiry(socket, requests_for(queue), kJobsPause) {}
+JobLists::Viewed::Viewed(const std::string& socket, const std::string& queue,
+                         const std::string& key)
+    : inquiry(socket, requests_for(queue, key), kJobsPause) {}
 
 void JobLists::note_queues(const std::string& socket, const std::vector<api::Queue>& queues) {
     socket_ = socket;
@@ -45,11 +47,11 @@ void JobLists::note_queues(const std::string& socket, const std::vector<api::Que
     std::erase_if(viewed_, [](const auto& entry) { return entry.second.inquiry.is_abandoned(); });
 }
 
-Json JobLists::json(const std::string& queue) {
+Json JobLists::json(const std::string& queue, const std::string& key) {
     if (!names_.contains(queue)) return no_jobs("there is no such queue");
-    if (viewed_.size() == kViewedMax && !viewed_.contains(queue))
+    if (viewed_.size() == kViewedMax && !viewed_.contains({queue, key}))
         return no_jobs("the pages of too many queues are open; see `hearsay queue show`");
-    Viewed& viewed = viewed_.try_emplace(queue, socket_, queue).first->second;
+    Viewed& viewed = viewed_.try_emplace({queue, key}, socket_, queue, key).first->second;
     if (const auto replies = viewed.inquiry.look()) viewed.jobs = jobs_in(*replies);
     return viewed.inquiry.is_current() && !viewed.jobs.is_null()
                ? viewed.jobs

@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "addons/web/inquiry.h"
@@ -18,11 +19,11 @@ public:
     // `socket`: the daemon's path. Forgets the queues at which nobody looks any more.
     void note_queues(const std::string& socket, const std::vector<api::Queue>& queues);
     // `unknown` in it says why there are no jobs to show. Throws client::Error.
-    Json json(const std::string& queue);
+    Json json(const std::string& queue, const std::string& key);
 
 private:
     struct Viewed {
-        Viewed(const std::string& socket, const std::string& queue);
+        Viewed(const std::string& socket, const std::string& queue, const std::string& key);
 
         Inquiry inquiry;
         Json jobs;
@@ -30,7 +31,7 @@ private:
 
     std::string socket_;
     std::set<std::string> names_;
-    std::map<std::string, Viewed> viewed_;
+    std::map<std::pair<std::string, std::string>, Viewed> viewed_;  // by queue and key of the link
 };
 
 }  // namespace hearsay::web

@@ -94,14 +94,13 @@ struct Server::Site {
         : names(std::move(known)),
           daemon(socket),
           targets(socket),
-          state([this] { return daemon.state(); }),
+          state([this] { return daemon.state(""); }),
           metrics([this] { return daemon.metrics(); }),
           health([this] { return daemon.health(); }) {
         add_file("/", kHtml, kPageHtml);
         add_file("/page.css", "text/css; charset=utf-8", kPageCss);
         for (const auto& [path, script] : kPageScripts)
             add_file(path, "text/javascript; charset=utf-8", script);
-        places.push_back({"/state", "application/json", [this] { return state.get(); }});
         places.push_back({"/metrics", kPlain, [this] { return metrics.get(); }});
         places.push_back({"/healthz", kPlain, [this] { return health.get(); }});
     }
@@ -141,11 +140,23 @@ struct Server::Site {
         return {MHD_HTTP_OK, "application/json", std::make_shared<const std::string>(*json)};
     }
 
+    // Empty unless it is valid, so that invented keys share the one text that is made for all.
+    std::string key_of(MHD_Connection* connection) const {
+        const std::string key(header_of(connection, "Hearsay-Key"));
+        return !key.empty() && daemon.has_link(key) ? key : "";
+    }
+
+    Answer answer_state(MHD_Connection* connection) {
+        const std::string key = key_of(connection);
+        return {MHD_HTTP_OK, "application/json",
+                key.empty() ? state.get() : std::make_shared<const std::string>(daemon.state(key))};
+    }
+
     Answer answer_jobs(MHD_Connection* connection) {
         const char* const queue =
             MHD_lookup_connection_value(connection, MHD_GET_ARGUMENT_KIND, "queue");
-        return {MHD_HTTP_OK, "application/json",
-                std::make_shared<const std::string>(daemon.jobs(queue == nullptr ? "" : queue))};
+        const std::string jobs = daemon.jobs(queue == nullptr ? "" : queue, key_of(connection));
+        return {MHD_HTTP_OK, "application/json", std::make_shared<const std::string>(jobs)};
     }
 
     Answer answer(MHD_Connection* connection, std::string_view path) {
@@ -160,6 +171,7 @@ struct Server::Site {
                 answer.type = "application/openmetrics-text; version=1.0.0; charset=utf-8";
             return answer;
         }
+        if (path == "/state") return answer_state(connection);
         if (path == "/jobs") return answer_jobs(connection);
         if (path == "/services") return answer_targets("");
         if (path.starts_with("/services/")) return answer_targets(path.substr(path.rfind('/') + 1));

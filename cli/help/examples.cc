@@ -30,6 +30,11 @@ hearsay clients --problems)"},
     {"doctor", R"(
 # Find out why hosts do not meet; as root it also reads the firewall's rules
 sudo hearsay doctor)"},
+    {"console", R"(
+# Print a link to the web console that also shows the workers' errors that you may read
+hearsay console
+# The same for a console that listens on another address
+hearsay console http://192.0.2.10:4328)"},
     {"metrics", R"(
 # Print the metrics of the durable queues, with their descriptions
 hearsay metrics | grep hearsay_queue_)"},

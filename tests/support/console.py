@@ -16,6 +16,11 @@ def open_browser():
 
 
 class Console(Viewed):
+    def open_link(self, daemon, site, view="overview", width=1280):
+        """Opens the link of `hearsay console`, which goes on working in every view of that tab."""
+        self.browser.open(daemon.command("console", site.url, check=True).stdout.strip(), width)
+        self.browser.run("location.hash = arguments[0]", view)
+
     def go(self, view):
         """By a click on its tab."""
         self.browser.run("document.getElementById(arguments[0]).click()", f"{view}-tab")

@@ -98,9 +98,18 @@ class Page(Console):
         self.soon(lambda: self.live() == "hearsayd does not answer", "the daemon to be missed")
         self.assertEqual(self.verdict(), "error")
         self.assertIn("sudo systemctl start hearsay", self.problems())
-        self.assertIn("alpha", self.rows(), "what was known last stays")
+        self.assertIn("|was alive", self.rows()["beta"], "what was known last stays")
+        self.assertEqual(self.browser.texts("#members-section .well"), [])
+        self.assertRegex(self.browser.text("body"), r"seen at 20[-\d]+ [:\d]+\. What has happened since is unknown")
+        self.assertNotIn("refreshed", self.browser.text("footer"))
+        self.go("queues")
+        self.assertIn("Not available", self.browser.text("#queues-section"))
+        self.go("overview")
+        self.assertIn("of 2 were alive", self.browser.text("#figures"))
         a.start()
         eventually(lambda: self.live() == "Live", "the daemon to be back")
+        self.assertNotRegex(self.browser.text("body"), "were alive|happened since")
+        self.assertIn("refreshed", self.browser.text("footer"))
         self.browser.complaints()  # of connections that were refused
 
     def test_whatever_hosts_say_stays_text(self):

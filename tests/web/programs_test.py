@@ -47,8 +47,8 @@ class Programs(Console):
             asker.next_event("asked")
 
     def look(self, name):
-        """At the widths of a desktop and a phone."""
-        for width, height in ((1280, 900), (390, 1500)):
+        """At the widths of a desktop, a small laptop and a phone."""
+        for width, height in ((1280, 900), (1024, 768), (390, 1500)):
             self.browser.resize(width, height)
             self.assert_fits()
             if folder := os.environ.get("HEARSAY_SHOTS"):
@@ -103,7 +103,7 @@ class Programs(Console):
             return job
         site = self.web(a)
         retrying = fail(6, delay=600)
-        self.browser.open(site.url + "#queues", 1280)
+        self.open_link(a, site, "queues")
         self.soon(lambda: "resize|failing|" in self.rows("queues").get("resize", ""), "the queue to be failing")
         self.assertEqual(self.verdict(), "error")
         failed = fail(7)
@@ -112,7 +112,8 @@ class Programs(Console):
         b.call("publish", b"", topic="jobs/later.png", delay=600)
         b.call("publish", b"", topic="jobs/waits.png")
 
-        self.browser.run("document.querySelector('#queues-section a[href$=resize]').click()")
+        self.browser.resize(390, 300)
+        self.browser.run("scrollTo(0, 200); document.querySelector('#queues-section a[href$=resize]').click()")
         listings = ("running", "retrying", "failed")
         self.soon(lambda: [list(self.rows(each)) for each in listings] == [[running], [retrying], [failed]]
                   and "|failing" in self.rows("workers").get("jobs/*", ""), "the jobs and the worker")
@@ -120,6 +121,8 @@ class Programs(Console):
         self.assertIn(f"|6|beta|{MARKUP}|20", self.rows("retrying")[retrying])
         self.assertIn(f"|7|beta|{MARKUP}|20", self.rows("failed")[failed])
         self.assertEqual(list(self.rows("queue")), ["resize"])
+        self.assertEqual(self.browser.run("return scrollY"), 0)
+        self.assertEqual(self.browser.texts("#queue-section .note code"), ["hearsay queue retry resize"])
         self.assertEqual(self.browser.texts("nav [aria-current=page]")[0][:6], "Queues")
         self.assertNotIn("private", site.get("/jobs?queue=resize")[1])
         self.look("queue")
@@ -134,7 +137,34 @@ class Programs(Console):
         self.soon(lambda: "There is no such queue" in self.browser.text("#queue-view"), "no queue")
         self.browser.run("location.hash = '#queue?name=resize'")
         b.stop()
-        self.soon(lambda: "Not available" in self.browser.text("#failed-section"), "unknown jobs not to be none")
+        self.soon(lambda: "no holder of this queue is alive" in self.browser.text("#failed-section"),
+                  "unknown jobs not to be none")
+
+    def test_workers_texts_need_a_link(self):
+        a, = self.network_of("alpha")
+        a.call("queue.create", queue="mail", topics=["mail/*"], keyed=True)
+        a.call("publish", b"", topic="mail/a", job_key="private key")
+        worker = self.program(a, "mailer", "subscribe", queue="mail")
+        job = worker.next_event("message")[0]["id"]
+        worker.call("release", message=job, failed=True, final=True, error="private password")
+        site = self.web(a)
+        self.open_link(a, site, "queue?name=mail")
+        self.soon(lambda: "|private password|" in self.rows("failed").get(job, ""), "the error")
+        self.assertEqual((self.browser.run("return location.hash"), self.browser.text("#link-note")),
+                         ("#queue?name=mail", ""))
+        eventually(lambda: job in site.get("/jobs?queue=mail")[1], "the job without a link")
+        for headers in ({}, {"Hearsay_Key": "0" * 32}, {"Hearsay_Key": '"\\\xff'}):
+            for path in ("/state", "/jobs?queue=mail", "/metrics", "/healthz"):
+                status, text, _ = site.get(path, **headers)
+                self.assertEqual((status, "private" in text), (200, False), path)
+        a.stop()
+        a.start()
+        self.soon(lambda: "Your link has expired" in self.browser.text("#link-note") and job in self.rows("failed"),
+                  "the link to end with the daemon")
+        self.assertNotIn("private", self.browser.text("body"))
+        self.browser.run("location = arguments[0]", a.command("console", site.url).stdout.strip())
+        self.soon(lambda: "private password" in self.problems(), "a new link to work in the open tab")
+        self.assertEqual(self.browser.run("return location.hash"), "#overview")
 
     def test_the_overview_counts_a_job_as_one_message(self):
         a, b, _ = self.network_of("alpha", "beta", "gamma")
@@ -163,15 +193,17 @@ class Programs(Console):
             job = a.call("publish", b"", topic="mail/welcome")["message"]
             worker.next_event("message")
             worker.call("release", message=job, failed=True, error="no server", delay=1)
-        self.browser.open(self.web(a).url + "#queue?name=mail", 1280)
+        self.open_link(a, self.web(a), "queue?name=mail")
         self.soon(lambda: self.rows("retrying").get(job, "").endswith("|no server|when a worker is free"), "the job")
         self.look("due")
 
     def test_the_page_of_a_queue_has_its_limits(self):
         a, = self.network_of("alpha")
-        a.call("queue.create", queue="mail", topics=["mail/*"], max_running=4, max_rate=100 / 60)
+        a.call("queue.create", queue="mail", topics=["mail/*"], max_running=4, max_rate=100 / 60, max_jobs=50,
+               max_bytes=2 << 20)
         self.browser.open(self.web(a).url + "#queue?name=mail", 1280)
-        self.soon(lambda: self.rows("queue").get("mail", "").endswith("|4 at once, 100/min"), "the limits")
+        self.soon(lambda: self.rows("queue").get("mail", "").endswith("|4 at once, 100/min, up to 50 jobs and 2.0 MiB"),
+                  "the limits")
 
     def test_a_blocked_key_is_named_as_text(self):
         a, = self.network_of("alpha")
@@ -181,7 +213,7 @@ class Programs(Console):
         with a.api() as worker:
             worker.call("subscribe", queue="mail")
             worker.call("release", message=worker.next_event("message")[0]["id"], failed=True, final=True)
-            self.browser.open(self.web(a).url + "#queues", 1280)
+            self.open_link(a, self.web(a), "queues")
             self.soon(lambda: "blocked keys" in self.browser.text("#queues-section"), "the state")
             self.browser.run("location.hash = '#overview'")
             self.soon(lambda: f'the key "{MARKUP}" is blocked' in self.browser.text("body"), "the key")

@@ -20,7 +20,7 @@ from support.waiting import eventually
 class Verdict(Console, RunCase):
     def watch(self, daemon):
         self.site = self.web(daemon)
-        self.browser.open(self.site.url, 390)
+        self.open_link(daemon, self.site, width=390)
         self.expect("well")
 
     def expect(self, level, words="", view=None, views=VIEWS):

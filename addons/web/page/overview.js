@@ -47,9 +47,10 @@ function showFigures(state) {
     .reduce((sum, counts) => sum + (counts?.waiting ?? NaN), 0);
   const places = [queues.length > 0 && plural(queues.length, "queue"),
     groups.length > 0 && plural(groups.length, "group")].filter(Boolean).join(", ");
+  const were = state.is_stale ? "were " : "";
   const figures = [
-    ["hosts", "", "Hosts", String(alive), `of ${members.length + offline.length} alive`],
-    ["services", "services", "Service instances", ...share(services, (offer) => offer.well, "healthy")],
+    ["hosts", "", "Hosts", String(alive), `of ${members.length + offline.length} ${were}alive`],
+    ["services", "services", "Service instances", ...share(services, (offer) => offer.well, were + "healthy")],
     [queues.length === 0 && groups.length > 0 ? "topics" : "queues", "groups", "Waiting jobs",
       ...(places ? [Number.isNaN(waiting) ? "?" : count(waiting), "in " + places] : ["–", "no queues"])],
     ["runs", "runs", "Runs", ...share(runs.runs, (run) => Object.keys(run.states).join() === "ok", "ok")],

@@ -1,6 +1,7 @@
 // Polls /state and shows the view that the URL names, such as #hosts, #hosts?find=db or #queue?name=mail.
 
-import { byId, someOf, span, update } from "./format.js";
+import { byId, date, someOf, span, update, withCommands } from "./format.js";
+import { keyHeaders, linkNote, takeKey } from "./link.js";
 import { kListings } from "./listings.js";
 import { changeOf, showOverview, showVerdict } from "./overview.js";
 import { kQueueListings, stateOfQueue } from "./queue.js";
@@ -31,6 +32,7 @@ let answers = [];
  */
 function remember(state) {
   if (answers.some((answer) => answer.uptime > state.uptime)) answers = [];  // the daemon has restarted
+  state.time = new Date().toJSON();
   answers.push(state);
   while (state.uptime - answers[0].uptime > kRateOver && answers.length > 2) answers.shift();
   const seconds = state.uptime - answers[0].uptime;
@@ -71,12 +73,16 @@ function showView() {
   const shown = view === "queue" ? stateOfQueue(state, queue, jobs) : state;
   for (const table of tables) if (table.listing.view === view) table.show(shown, words);
   if (view === "overview") showOverview(state);
+  update(byId("link-note"), withCommands(view.startsWith("queue") ? linkNote(shown) : ""));
+  update(byId("stale"), [`This is what was seen at ${date(state.time)}. What has happened since is unknown.`]);
+  byId("stale").hidden = !state.is_stale;
 }
 
 function followUrl() {
   const [name, query] = location.hash.slice(1).split("?");
   view = kViews.includes(name) ? name : kViews[0];
   const keys = new URLSearchParams(query);
+  const hasNewKey = takeKey(view, keys);
   find.value = view === "overview" ? "" : keys.get("find") ?? "";
   queue = view === "queue" ? keys.get("name") ?? "" : "";
   jobs = undefined;
@@ -86,18 +92,23 @@ function followUrl() {
     tabOf(each).setAttribute("aria-current", tabOf(each) === tabOf(view) ? "page" : "false");
   }
   showView();
-  if (queue && answers.length > 0) ask();
+  scrollTo(0, 0);
+  if ((queue || hasNewKey) && answers.length > 0) ask();
 }
 
 /**
- * Unless the page is live, what it knew last stays, dimmed.
+ * Unless the page is live, what it knew last stays, dimmed and with its time.
  * @type {(text: string, problems: Problem[]) => void}
  */
 function showHealth(text, problems) {
-  document.body.classList.toggle("stale", text !== "Live");
-  byId("live").className = text === "Live" ? "on" : "off";
+  const isStale = text !== "Live";
+  document.body.classList.toggle("stale", isStale);
+  byId("live").className = isStale ? "off" : "on";
+  byId("refreshed").hidden = isStale;
   update(byId("live"), [text]);
   showVerdict(problems);
+  for (const state of answers) state.is_stale = isStale;
+  showView();
 }
 
 /** @type {(state: State) => void} */
@@ -106,7 +117,6 @@ function show(state) {
   tellNews(state);
   remember(state);
   showHealth("Live", problemsIn(state));
-  showView();
   // It is painted after this frame. `./dev bench page` measures that.
   if (answers.length === 1) requestAnimationFrame(() => setTimeout(() => performance.mark("shown")));
 }
@@ -114,7 +124,7 @@ function show(state) {
 /** @type {(path: string) => Promise<any>} */
 async function get(path) {
   // @ts-ignore: TypeScript 4.8 does not know AbortSignal.timeout().
-  const reply = await fetch(path, { signal: AbortSignal.timeout(kPatience) });
+  const reply = await fetch(path, { headers: keyHeaders(), signal: AbortSignal.timeout(kPatience) });
   if (!reply.ok) throw new Error(reply.statusText);
   return reply.json();
 }

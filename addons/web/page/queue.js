@@ -1,7 +1,7 @@
 // The page of one queue. Its rows are no part of the verdict, which has the queue and its workers already.
 
 import { dateColumn, numberColumn } from "./columns.js";
-import { make } from "./format.js";
+import { bytes, make, plural } from "./format.js";
 import { queues } from "./listings.js";
 import { programs } from "./programs.js";
 
@@ -46,6 +46,12 @@ const nextAttempt = {
   show: (job) => (job.due_ms && due.show ? due.show(job) : [kDueNow]),
 };
 
+/** @type {(state: State) => string} */
+function retryNote({ queues: [queue] }) {
+  if (!queue?.counts?.failed) return "";
+  return `\`hearsay queue retry ${queue.name}\` runs the failed jobs again.`;
+}
+
 const jobListings = [
   jobListing("running", "Running jobs", "No job is running.", (job) => Boolean(job.lease),
     { name: "Host", value: (j) => j.lease?.host ?? "" },
@@ -70,13 +76,13 @@ function rateText(perSecond) {
 /** @type {Column<Queue>} */
 const limits = {
   name: "Limits",
-  value: (q) => [q.keyed && "keyed", q.max_running && `${q.max_running} at once`, q.max_rate && rateText(q.max_rate)]
-    .filter(Boolean).join(", "),
+  value: (q) => [q.keyed && "keyed", q.max_running && `${q.max_running} at once`, q.max_rate && rateText(q.max_rate),
+    `up to ${plural(q.max_jobs, "job")} and ${bytes(q.max_bytes)}`].filter(Boolean).join(", "),
 };
 
 /** @type {Listing<any>[]} */
 export const kQueueListings = [
-  { ...queues, id: "queue", view: "queue", title: "Durable queue", note: undefined,
+  { ...queues, id: "queue", view: "queue", title: "Durable queue", note: retryNote,
     columns: [...queues.columns, limits],
     empty: () => "There is no such queue." },
   ...jobListings,
@@ -90,11 +96,13 @@ export const kQueueListings = [
  * @type {(state: State, name: string, jobs?: Jobs) => State}
  */
 export function stateOfQueue(state, name, jobs = { jobs: [], unknown: "no holder has answered yet" }) {
+  const named = state.queues.filter((queue) => queue.name === name);
+  // The last lists outlive the holder that has sent them.
+  const known = named[0]?.counts === null ? { jobs: [], unknown: "no holder of this queue is alive" } : jobs;
   return {
-    ...state, jobs,
-    queues: state.queues.filter((queue) => queue.name === name),
+    ...state, jobs: known, queues: named,
     programs: { ...state.programs, programs: state.programs.programs.filter((program) => program.queue === name) },
     unknown: { workers: state.unknown.programs,
-      ...Object.fromEntries(jobListings.map(({ id }) => [id, jobs.unknown ?? ""])) },
+      ...Object.fromEntries(jobListings.map(({ id }) => [id, known.unknown ?? ""])) },
   };
 }

@@ -26,10 +26,10 @@ interface Holder { id: string; label: string; state: string; problem?: string }
 interface Queue {
   name: string; topics: string[]; full: boolean; workers: number; hosts: { label: string; workers: number }[];
   holders: Holder[]; oldest_age: number | null; paused?: boolean; running: number;
-  max_running?: number; max_rate?: number; keyed?: boolean;
+  max_jobs: number; max_bytes: number; max_running?: number; max_rate?: number; keyed?: boolean;
   counts: {
     waiting: number; delayed: number; failed: number; bytes: number; done: number; causes: Record<string, number>;
-    blocked?: { keys: number; key: string; id: string };
+    retrying?: number; blocked?: { keys: number; key: string; id: string };
   } | null;
 }
 
@@ -77,6 +77,10 @@ interface SharedFile {
 /** While `running` is false, there are only `findings`. */
 interface State {
   running: boolean; version: string; uptime: number; network: { name: string } | null;
+  /** Whether it was asked for with the key of a valid link, and so may have workers' errors. */
+  has_link: boolean;
+  /** The page adds these: when it came, and whether later requests have failed. */
+  time: string; is_stale?: boolean;
   rates: Record<string, number>; findings: Finding[]; members: Member[]; offline: OfflineHost[];
   components: Component[];
   offers: { services: Offer[]; problems: { host: string; label: string; text: string }[] };

@@ -6,6 +6,12 @@ const kRowsMax = 500;
 /** The worst first. */
 export const kLevels = ["error", "warning", "unknown", "well", "plain"];
 
+/**
+ * An old status says nothing about the present.
+ * @type {(state: State, status: Status) => Status}
+ */
+const asOf = (state, status) => (state.is_stale ? { level: "plain", word: "was " + status.word } : status);
+
 /** @template Row */
 export class Table {
   /** @param {Listing<Row>} listing */
@@ -64,13 +70,13 @@ export class Table {
   show(state, words) {
     const { id, rows, status, empty, note } = this.listing;
     const all = rows(state);
-    if (status) this.statuses = new Map(all.map((row) => [row, status(row, state)]));
+    if (status) this.statuses = new Map(all.map((row) => [row, asOf(state, status(row, state))]));
     this.rows = all.filter((row) => words.every((word) =>
       this.columns.some((column) => !column.number && String(column.value(row)).toLowerCase().includes(word))));
     this.showRows();
 
     const notes = [];
-    const unknown = state.unknown[id];
+    const unknown = state.unknown[id] || (state.is_stale && all.length === 0 && empty ? "the page is out of date" : "");
     const visible = Math.min(this.rows.length, kRowsMax);
     if (unknown) {
       notes.push(make("p", { class: "empty" }, make("span", { class: "state unknown" },

@@ -91,9 +91,9 @@ void Caller::record_order(AuditEntry entry, ByteView order, std::vector<std::str
 }
 
 bool Caller::may_see_errors(std::string_view pattern) const {
-    const bool is_console = access_.rights().is_console(peer_) && !is_restricted();
-    return (is_console || may(ApiRight::read, pattern)) &&
-           hidden_within(ApiRight::read, pattern).empty();
+    const LocalRights& rights = access_.rights();
+    return error_reader && !rights.denial(*error_reader, ApiRight::read, pattern) &&
+           rights.hidden_within(*error_reader, ApiRight::read, pattern).empty();
 }
 
 void Caller::hide_errors(std::vector<api::Queue>& queues) const {

@@ -10,6 +10,7 @@
 #include "api/queues.h"
 #include "crypto/ids.h"
 #include "daemon/api/access/audit.h"
+#include "daemon/api/access/console_links.h"
 #include "daemon/api/access/rights.h"
 #include "daemon/messaging/port/gate.h"
 
@@ -29,6 +30,7 @@ public:
     // must not be free until the next reload. So each new one has missing names looked up again.
     void meet(const Peer& peer);
     AuditTrail& audit() { return audit_; }
+    ConsoleLinks& console_links() { return console_links_; }
 
 private:
     static constexpr std::size_t kMetMax = 1024;  // beyond it, names are looked up once more
@@ -40,6 +42,7 @@ private:
     LocalRights rights_;
     std::set<std::tuple<uid_t, gid_t, std::vector<gid_t>>> met_;  // since renew()
     AuditTrail audit_;
+    ConsoleLinks console_links_;
 };
 
 // The account behind one connection: what it may do, and the record of what it does.
@@ -50,9 +53,12 @@ public:
 
     Caller(LocalAccess& access, Peer peer) : access_(access), peer_(std::move(peer)) {
         access_.meet(peer_);
+        error_reader = peer_;
     }
 
     std::string program_name;  // see `client.name`
+    // The account whose rights decide which errors of workers it sees: see `console.view`.
+    std::optional<Peer> error_reader;
 
     const Peer& peer() const { return peer_; }
     // "ann", or "1000" while that is not known.
@@ -71,8 +77,7 @@ public:
         return access_.rights().hidden_within(peer_, right, pattern);
     }
     // Whether it may see the errors of all jobs on a topic or pattern. An error may quote its job,
-    // so it is for those who may read the job. The console reads no job, but shows errors unless a
-    // table or an allow list keeps the topic from it.
+    // so it is for those who may read the job.
     bool may_see_errors(std::string_view pattern) const;
     // Removes the errors of each queue that has a topic whose errors it may not see.
     void hide_errors(std::vector<api::Queue>& queues) const;

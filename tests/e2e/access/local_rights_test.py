@@ -72,7 +72,7 @@ class Rights(Case):
         asked = {"queue.jobs": {"queue": "work"}, "queues": {}, "status": {}, "doctor": {},
                  "clients": {"local": True, "errors": True}}
         table = '[[api.topic]]\nmatch = "jobs/*"\nread = %s\n'
-        for config, shown_to in (("", {"ann", "bob", "_hearsay-web"}), (table % '["ann"]', {"ann"}),
+        for config, shown_to in (("", {"ann", "bob"}), (table % '["ann"]', {"ann"}),
                                  (table % '["_hearsay-web"]', {"_hearsay-web"}),
                                  ('[[api.account]]\nusers = ["_hearsay-web", "bob"]\n', {"ann"})):
             alpha.write_config(config)
@@ -81,6 +81,12 @@ class Rights(Case):
                 self.assertEqual({user for user in ACCOUNTS
                                   if "the database is down" in str(call_as(user, alpha, op, **keys))},
                                  shown_to, (op, config))
+            for user in ACCOUNTS:
+                with api_as("_hearsay-web", alpha) as console:
+                    console.call("console.view", key=call_as(user, alpha, "console.link")["key"])
+                    for op in ("queue.jobs", "queues", "status"):
+                        self.assertEqual("the database is down" in str(console.call(op, **asked[op])),
+                                         user in shown_to, (op, user, config))
 
     def test_a_blocked_key_is_named_only_to_those_who_see_errors(self):
         alpha, = self.network_of("alpha", config='[[api.topic]]\nmatch = "jobs/*"\nread = ["ann"]\n')

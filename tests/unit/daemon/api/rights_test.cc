@@ -129,6 +129,8 @@ constexpr RightsRow kRightsRows[] = {
     {"key", "", kAnybody},
     {"clients", R"("local":true)", kAnybody},
     {"client.name", R"("name":"n")", kAnybody},
+    {"console.link", "", kAnybody},
+    {"console.view", R"("key":"k")", kAnybody},
     {"topics", "", kAnybody},
     {"config.show", "", kAnybody},
     {"rights", R"("uid":1000)", kAnybody},
