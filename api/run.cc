@@ -185,6 +185,7 @@ std::string RunOrder::text() const {
     add(all, "live", "true", is_live);
     add(all, "reboots", "true", reboots);
     add(all, "recorded", "true", is_recorded);
+    add(all, "sealed_by_default", "true", is_sealed_by_default);
     add_map(all, "hosts", hosts);
     add_conditions(all, conditions);
     add_files(all, files);
@@ -208,6 +209,7 @@ std::optional<RunOrder> RunOrder::read(std::string_view text) {
     order.is_live = json_member(head, "live") == "true";
     order.reboots = json_member(head, "reboots") == "true";
     order.is_recorded = json_member(head, "recorded") == "true";
+    order.is_sealed_by_default = json_member(head, "sealed_by_default") == "true";
     order.conditions = conditions_in(head);
     order.files = files_in(head);
     order.needs = json_number(json_member(head, "needs"));

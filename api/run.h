@@ -17,6 +17,7 @@ namespace hearsay::api {
 inline constexpr std::size_t kRunQuestionMax = std::size_t{1} << 20;    // any question's limit
 inline constexpr std::size_t kRunKeptOrderMax = std::size_t{64} << 10;  // any kept message's
 inline constexpr std::size_t kRunSealOverhead = 137;  // of an order that is sealed for one host
+inline constexpr std::size_t kRunSealPerHost = 88;    // and for each further host
 inline constexpr std::size_t kRunReadMax = std::size_t{256} << 10;  // of output in one answer
 inline constexpr std::size_t kRunKeyPrefixMin = 16;                 // of a key in `offsets`
 
@@ -120,6 +121,8 @@ struct RunOrder {
     bool is_live = false;      // keep the output for "read"
     bool reboots = false;      // after it, start nothing until the host has rebooted
     bool is_recorded = false;  // the sender's daemon stores the reports as they arrive
+    // Its user has not asked for secrecy, so it is logged and reported like a plain order.
+    bool is_sealed_by_default = false;
     std::map<std::string, std::string> hosts = {};  // promised ones: label by key
     RunConditions conditions = {};                  // the target only repeats them in its report
     std::vector<RunFile> files = {};                // a queued order waits for them

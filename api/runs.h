@@ -43,6 +43,7 @@ struct Run {
     Entries<std::uint64_t> states;
     std::optional<std::vector<RunHost>> hosts = {};  // only if one run was asked for
     std::optional<RunConditions> conditions = {};
+    std::optional<Texts> needs = {};  // ids of the offers of its stated files; none: not stated
 
     static void fields(auto& field, auto& self) {
         field.required("id", self.id);
@@ -57,6 +58,7 @@ struct Run {
         field.required("host_count", self.host_count);
         field.required("states", self.states);
         field.sparse("wait", self.conditions);
+        field.sparse("needs", self.needs);
         field.sparse("hosts", self.hosts);
     }
 };

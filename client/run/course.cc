@@ -67,6 +67,7 @@ RunCourse::RunCourse(const hearsay_client& owner, runs::Plan plan) : plan_(std::
 
 void RunCourse::begin() {
     plan_.order.conditions = plan_.conditions();
+    plan_.order.is_sealed_by_default = plan_.secrecy == Secrecy::plain;
     if (plan_.needs) runs::state_needs(client_, *plan_.needs, plan_.order);
     plan_.check();
     plan_.order.id = runs::new_run_id();
@@ -103,9 +104,10 @@ void RunCourse::adopt(runs::Promise promise) {
     }
 }
 
-const runs::QueuedOrder& RunCourse::queue_order(const std::vector<std::string>& to) {
+const runs::QueuedOrder& RunCourse::queue_order(const std::vector<std::string>& to,
+                                                Secrecy secrecy) {
     const runs::QueuedOrder& order =
-        promise_.order.emplace(runs::QueuedOrder::publish(client_, plan_, to, hosts_));
+        promise_.order.emplace(runs::QueuedOrder::publish(client_, plan_, to, secrecy, hosts_));
     plan_.order.id = order.id;
     disk_error_ = order.unsaved;
     if (order.unlisted_files > 0)
@@ -115,8 +117,12 @@ const runs::QueuedOrder& RunCourse::queue_order(const std::vector<std::string>& 
     return order;
 }
 
+// Every member stores the order, so it is sealed unless it is also for hosts that are not known
+// yet.
 void RunCourse::queue_for_all() {
-    const runs::QueuedOrder& order = queue_order(promise_.audience(plan_));
+    const bool is_open = plan_.secrecy == Secrecy::plain && roster_.is_open(plan_.to);
+    const runs::QueuedOrder& order =
+        queue_order(promise_.audience(plan_, is_open), is_open ? Secrecy::plain : Secrecy::sealed);
     for (const auto& [id, label] : order.waiting) promise_.known.try_emplace(id, Host{id, label});
     for (auto& [id, host] : hosts_) {
         promise_.inform(host);
@@ -136,15 +142,15 @@ void RunCourse::look_at_all() {
 // The order is addressed to no online host, because that would start at once, out of turn.
 void RunCourse::queue_for_offline_hosts() {
     std::vector<Host*> offline;
-    std::vector<std::string> words;
+    std::vector<std::string> keys;
     for (auto& [id, host] : hosts_) {
         if (host.report.status != RunState::off && host.report.status != RunState::silent) continue;
         if (host.is_secondhand) continue;
         offline.push_back(&host);
-        words.push_back(host.word.empty() ? id : host.word);
+        keys.push_back(id);
     }
     if (offline.empty()) return;
-    queue_order(words);
+    queue_order(keys, Secrecy::sealed);
     for (Host* const host : offline) {
         host->is_queued = true;
         set(*host, Step::park, {RunState::later});
@@ -265,8 +271,7 @@ void RunCourse::take_turn() {
     roster_.watch_daemon();
     if (!promise_.is_narrowed)
         for (const auto& [id, host] : promise_.known)
-            if (!hosts_.contains(id))
-                give_up(promise_.add(id, host.label, plan_.secrecy), {RunState::off});
+            if (!hosts_.contains(id)) give_up(promise_.add(id, host.label), {RunState::off});
     if (!is_surveying_) let_start();
     // The record must not say "waiting" of a host that may have been told to start.
     write_record(has_step(Step::start));
@@ -345,7 +350,7 @@ void RunCourse::write_record(bool waits_for_disk) try {
 
 void RunCourse::ask_due_hosts() {
     // A probe has an order of its own.
-    std::map<std::tuple<RunStep, bool, Secrecy>, std::vector<std::string>> due;
+    std::map<std::pair<RunStep, bool>, std::vector<std::string>> due;
     for (auto& [id, host] : hosts_) {
         const std::optional<RunStep> step = step_to_ask(host);
         if (!step || !host.question.empty() || host.ask_at > Clock::now()) continue;
@@ -357,7 +362,7 @@ void RunCourse::ask_due_hosts() {
             miss(host, "gone", "");
             continue;
         }
-        std::vector<std::string>& ids = due[{*step, host.step == Step::probe, host.secrecy}];
+        std::vector<std::string>& ids = due[{*step, host.step == Step::probe}];
         ids.push_back(id);
         if (ids.size() == kHostsInQuestion) ask(*step, std::exchange(ids, {}));
     }
@@ -402,19 +407,16 @@ RunOrder RunCourse::order_for(RunStep step, const std::vector<std::string>& ids)
     return order;
 }
 
-// Precondition: all have the same secrecy.
+// Always sealed, since other members may relay the question and its answer.
 void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
     if (client_.get()->questions.size() >= kQuestionsMax) return;
-    const bool is_sealed = hosts_.at(ids.front()).secrecy == Secrecy::sealed;
     const std::string text = order_for(step, ids).text();
     const auto timeout_ms =
         static_cast<std::uint32_t>(kSilentAfterMs + text.size() / kSlowBytesPerMs);
     try {
         if (client_.fd() < 0)
             throw Error(HEARSAY_CLOSED, "this host's hearsayd is not running", "");
-        const std::string question = is_sealed
-                                         ? client_.ask_sealed(api::kRunTopic, text, ids, timeout_ms)
-                                         : client_.ask(api::kRunTopic, text, ids, timeout_ms);
+        const std::string question = client_.ask_sealed(api::kRunTopic, text, ids, timeout_ms);
         has_asked_ = true;
         for (const std::string& id : ids) hosts_.at(id).question = question;
     } catch (const Error& error) {
@@ -456,11 +458,6 @@ void RunCourse::hear(Host& host, RunReport report) {
     host.question.clear();
     host.heard_at = Clock::now();
     if (host.step == Step::probe) return recover(host, &report);
-    // A host tells of a sealed run only when it is asked sealed.
-    if (only_looks_ && report.status == RunState::refused && host.secrecy == Secrecy::plain) {
-        host.secrecy = Secrecy::sealed;
-        return;
-    }
     if (host.step == Step::look || host.step == Step::recheck)
         host.before = {report.boot, plan_.is_staged() ? roster_.member_now(host.id).epoch : 0};
     report.status == RunState::unstarted ? hear_new(host, report)

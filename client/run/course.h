@@ -38,7 +38,7 @@ private:
     using Step = runs::Step;
 
     void adopt(runs::Promise promise);
-    const runs::QueuedOrder& queue_order(const std::vector<std::string>& to);
+    const runs::QueuedOrder& queue_order(const std::vector<std::string>& to, Secrecy secrecy);
     void queue_for_all();
     void look_at_all();
     void queue_for_offline_hosts();

@@ -14,6 +14,9 @@ bool was_told_to_start(const RunReport& report) {
 }
 
 RunReport state_queued(const Host& host) {
+    if (host.has_sealed_report)
+        return with_cause(RunState::lost, "hidden",
+                          "has reported, but only the host that queued the run can read that");
     if (!host.is_cancelled) return {RunState::later};
     if (host.misses_cancel)
         return with_cause(RunState::later, "not_cancelled",
@@ -31,8 +34,9 @@ RunReport Host::state_unheard(RunReport seen) const {
     if (recorded && (is_result(*recorded) || is_recovering(*recorded))) return *recorded;
     if (seen.status == RunState::skipped && is_reinstalled)
         return with_cause(RunState::skipped, "replaced",
-                          "was reinstalled, and the order has not passed to its new key; a keeper "
-                          "passes it on with `hearsay network accept`");
+                          "was reinstalled, and the order has not passed to its new key; `hearsay "
+                          "network accept` passes on an order that has a tag or role, and a sealed "
+                          "one has to be queued again");
     if (seen.status == RunState::skipped)  // the record may know why
         return recorded && recorded->status == RunState::refused && !is_queued ? *recorded : seen;
     const bool is_away = seen.status == RunState::off || seen.status == RunState::silent;
@@ -54,6 +58,7 @@ RunReport Host::state_unheard(RunReport seen) const {
 
 // Only the record knows whether the host came back afterwards, and it outlasts the host's report.
 RunReport Host::state_heard(RunReport said) const {
+    if (reported && said.output.empty()) said.output = reported->output;
     if (recorded && is_recovering(*recorded)) return *recorded;
     if (const auto open = open_conditions(said)) return {open->pending_state()};
     if (!recorded || !is_result(*recorded)) return said;

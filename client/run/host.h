@@ -28,11 +28,11 @@ struct Host {
     std::string word = {};  // for the `to` of a queued order; empty: its key
     RunReport report{RunState::asked};
     Step step = Step::look;
-    Secrecy secrecy = Secrecy::plain;
 
     // What the initiating host knows without asking it.
     std::optional<RunReport> recorded = {};
     std::optional<RunReport> reported = {};  // to a queued order
+    bool has_sealed_report = false;          // which only the host that queued the order can read
     bool is_queued = false;                  // an order that still stood is addressed to it
     bool lacks_order = false;                // it has not acknowledged that
     bool is_reinstalled = false;             // the order was for its former key

@@ -39,7 +39,7 @@ void Plan::check() const {
                 api::kRunKeptOrderMax,
             "a command has at most 64 KiB");
     const std::size_t size = order.text().size() + kIdSize;
-    require(size + (secrecy == Secrecy::sealed ? api::kRunSealOverhead : 0) <= api::kRunQuestionMax,
+    require(size + api::kRunSealOverhead <= api::kRunQuestionMax,
             "a command with its script and input has at most 1 MiB");
     require(later_ms == 0 || !order.needs_exec() || size <= api::kRunKeptOrderMax,
             "a command for later has at most 64 KiB, with its script and input");

@@ -47,6 +47,7 @@ struct Plan {
     static constexpr Span kWaitTimeout = std::chrono::minutes(15);
 
     std::vector<std::string> to;
+    // Whether the caller has asked for sealing. All that has fixed recipients is sealed anyway.
     Secrecy secrecy = Secrecy::plain;
     RunOrder order{RunStep::start, ""};
     std::uint32_t later_ms = 0;

@@ -7,29 +7,32 @@
 namespace hearsay::client::runs {
 namespace {
 
-void add_selection(Promise& promise, const Selection& selection, Secrecy secrecy) {
+bool is_whole_key(const std::string& word) {
+    constexpr std::size_t kKeySize = 52;  // 32 bytes in base32
+    return word.size() == kKeySize && is_key_word(word);
+}
+
+void add_selection(Promise& promise, const Selection& selection) {
     for (const Selection::Host& selected : selection.hosts) {
-        Host& host = promise.add(selected.id, selected.label, secrecy);
+        Host& host = promise.add(selected.id, selected.label);
         host.word = selected.word;
         host.is_secondhand = selected.is_secondhand;
     }
 }
 
 // A word may name a host that was forgotten long ago, which must not hide the others.
-void add_still_selected(Promise& promise, Roster& roster, const std::vector<std::string>& words,
-                        Secrecy secrecy) try {
-    add_selection(promise, roster.select(words), secrecy);
+void add_still_selected(Promise& promise, Roster& roster,
+                        const std::vector<std::string>& words) try {
+    add_selection(promise, roster.select(words));
 } catch (const Error& error) {
     if (error.name() != "no_such_member") throw;
 }
 
-void add_audience(Promise& promise, Roster& roster, const QueuedOrder& order, Secrecy secrecy) {
+void add_audience(Promise& promise, Roster& roster, const QueuedOrder& order) {
     for (const auto& [key, member] : roster.members())
-        if (order.names(key) && !promise.former_keys.contains(key))
-            promise.add(key, member.label, secrecy);
-    if (order.to.empty()) add_selection(promise, roster.select({}), secrecy);
-    for (const std::string& word : order.open_words())
-        add_still_selected(promise, roster, {word}, secrecy);
+        if (order.names(key) && !promise.former_keys.contains(key)) promise.add(key, member.label);
+    if (order.to.empty()) add_selection(promise, roster.select({}));
+    for (const std::string& word : order.open_words()) add_still_selected(promise, roster, {word});
 }
 
 void learn_names(Hosts& known, const std::map<std::string, std::string>& labels) {
@@ -39,6 +42,7 @@ void learn_names(Hosts& known, const std::map<std::string, std::string>& labels)
 void learn_reports(Hosts& known, const Hosts& reporters) {
     for (const auto& [key, reporter] : reporters) {
         Host& host = known.try_emplace(key, reporter).first->second;
+        host.has_sealed_report |= reporter.has_sealed_report;
         if (reporter.reported && (!host.reported || host.reported->is_receipt))
             host.reported = reporter.reported;
     }
@@ -78,7 +82,7 @@ Promise Promise::of_new_run(Roster& roster, const Plan& plan) {
                                     : roster.select(plan.to, plan.later_ms != 0);
     if (!selection.mistake.empty())
         throw Error(HEARSAY_REFUSED, selection.mistake.c_str(), "no_such_member");
-    add_selection(promise, selection, plan.secrecy);
+    add_selection(promise, selection);
     promise.warnings = selection.warnings;
     return promise;
 }
@@ -108,39 +112,36 @@ Promise Promise::of_earlier_run(Client& daemon, Roster& roster, const Plan& plan
     learn_reports(promise.known, reporters);
     learn_replacements(promise, roster);
 
-    const bool is_sealed = plan.secrecy == Secrecy::sealed || (record && record->is_sealed) ||
-                           (promise.order && promise.order->is_sealed);
-    const Secrecy secrecy = is_sealed ? Secrecy::sealed : Secrecy::plain;
     const bool repeats_selection = record && std::ranges::is_permutation(plan.to, record->to);
     promise.is_narrowed = !plan.to.empty() && !repeats_selection;
     if (!promise.is_narrowed) {
-        for (const auto& [key, host] : promise.known) promise.add(key, host.label, secrecy);
-        if (promise.order) add_audience(promise, roster, *promise.order, secrecy);
+        for (const auto& [key, host] : promise.known) promise.add(key, host.label);
+        if (promise.order) add_audience(promise, roster, *promise.order);
     }
     const bool knows_hosts = record || promise.order;
     if (plan.to.empty() && knows_hosts) return promise;
     if (plan.secrecy == Secrecy::sealed)
-        add_selection(promise, roster.recipients(plan.to), secrecy);
+        add_selection(promise, roster.recipients(plan.to));
     else if (repeats_selection)
-        add_still_selected(promise, roster, plan.to, secrecy);
+        add_still_selected(promise, roster, plan.to);
     else
-        add_selection(promise, roster.select(plan.to), secrecy);
+        add_selection(promise, roster.select(plan.to));
     if (!knows_hosts)
         promise.warnings.emplace_back(
             "this host has no record of the run, so it asks the hosts that are selected now");
     return promise;
 }
 
-std::vector<std::string> Promise::audience(const Plan& plan) const {
-    if (plan.to.empty()) return plan.to;
-    const bool is_filtered = std::ranges::any_of(plan.to, [](const std::string& word) {
-        return word.starts_with('&') || word.starts_with('!');
-    });
+std::vector<std::string> Promise::audience(const Plan& plan, bool is_open) const {
+    if (is_open && plan.to.empty()) return {};
     std::vector<std::string> words;
-    if (!is_filtered && plan.secrecy == Secrecy::plain) words = plan.to;
+    // The key of a host that has yet to join is not dropped: the daemon refuses to seal for it.
+    for (const std::string& word : plan.to)
+        if (is_open || (is_whole_key(word) && !hosts.contains(word))) words.push_back(word);
     for (const auto& [key, host] : hosts)
-        if (!host.is_secondhand) words.push_back(host.word.empty() ? key : host.word);
-    return words.empty() ? plan.to : words;
+        if (!host.is_secondhand) words.push_back(is_open && !host.word.empty() ? host.word : key);
+    if (words.empty()) throw Error(HEARSAY_REFUSED, "no host is selected", "no_such_member");
+    return words;
 }
 
 bool Promise::refresh(Client& daemon) {
@@ -156,13 +157,10 @@ bool Promise::refresh(Client& daemon) {
     return fresh.has_value();
 }
 
-Host& Promise::add(const std::string& key, const std::string& label, Secrecy secrecy) {
+Host& Promise::add(const std::string& key, const std::string& label) {
     const auto [entry, is_new] =
         hosts.try_emplace(key, Host{key, label.empty() ? key.substr(0, 16) : label});
-    if (is_new) {
-        entry->second.secrecy = secrecy;
-        inform(entry->second);
-    }
+    if (is_new) inform(entry->second);
     return entry->second;
 }
 
@@ -172,6 +170,7 @@ void Promise::inform(Host& host) const {
         host.recorded = found->second.recorded;
         host.recorded_at = found->second.recorded_at;
         host.reported = found->second.reported;
+        host.has_sealed_report = found->second.has_sealed_report;
         host.is_reinstalled = found->second.is_reinstalled;
     }
     host.conditions = conditions;

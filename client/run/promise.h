@@ -29,13 +29,14 @@ struct Promise {
                                   const std::string& id);
 
     // The words to publish the order of a new run to: it has to reach every promised host, whatever
-    // becomes of its tags, and those that match later.
-    std::vector<std::string> audience(const Plan& plan) const;
+    // becomes of its tags. An open order also reaches those that match later, and any other has
+    // only keys. Throws Error.
+    std::vector<std::string> audience(const Plan& plan, bool is_open) const;
     // Brings `known` and `order` up to date, and every host with them. False: the order stands no
     // more. Throws Error.
     bool refresh(Client& daemon);
     // A host that was not selected before has what is known of it.
-    Host& add(const std::string& key, const std::string& label, Secrecy secrecy);
+    Host& add(const std::string& key, const std::string& label);
     void inform(Host& host) const;
 };
 

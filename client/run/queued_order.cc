@@ -26,16 +26,28 @@ std::map<std::string, std::string> labels_by_key(const api::Texts& labels, const
     return found;
 }
 
-// The daemon has turned names into keys, and marked roles with "@".
+// A sealed order grows with its recipients.
+void require_room_to_seal(std::size_t size, std::size_t recipients) {
+    if (size + api::kRunSealOverhead + (recipients - 1) * api::kRunSealPerHost <=
+        api::kRunKeptOrderMax)
+        return;
+    throw Error(HEARSAY_REFUSED,
+                "a command for later has at most 64 KiB, of which sealing takes 88 bytes for each "
+                "host: shorten it, or queue it for fewer hosts at a time",
+                "payload_too_large");
+}
+
+}  // namespace
+
 bool is_key_word(const std::string& word) {
     return word.size() >= api::kRunKeyPrefixMin &&
            word.find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789") == word.npos;
 }
 
-}  // namespace
-
 QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
-                                 const std::vector<std::string>& to, const Hosts& promised) {
+                                 const std::vector<std::string>& to, Secrecy secrecy,
+                                 const Hosts& promised) {
+    const bool is_sealed = secrecy == Secrecy::sealed;
     RunOrder order = plan.order;
     order.id.clear();
     order.is_recorded = true;
@@ -44,12 +56,13 @@ QueuedOrder QueuedOrder::publish(Client& daemon, const Plan& plan,
     while (!order.needs && order.files.size() > kFilesListedMin &&
            order.text().size() > kOrderWithFilesMax)
         order.files.erase(order.files.begin());
-    for (const auto& [id, host] : promised) order.hosts[id] = host.label;
+    if (!is_sealed)  // a sealed one lists its recipients anyway
+        for (const auto& [id, host] : promised) order.hosts[id] = host.label;
     if (order.text().size() > api::kRunKeptOrderMax)
         order.hosts.clear();  // the record still has them
     const hearsay_publish_options options{std::max(plan.later_ms, kKeptMinMs), 0};
-    const bool is_sealed = plan.secrecy == Secrecy::sealed;
     const std::string text = order.text();
+    if (is_sealed) require_room_to_seal(text.size(), to.size());
     std::optional<Error> unsaved;
     try {
         is_sealed    ? daemon.publish_sealed(to, api::kRunTopic, text, options)
@@ -94,6 +107,7 @@ Hosts QueuedOrder::reports(Client& daemon, const std::string& id) {
     for (const api::KeptMessage& one : kept.messages) {
         Host& host = hosts.try_emplace(one.publisher, Host{one.publisher, one.label}).first->second;
         auto report = RunReport::read(api::decoded(one.payload_base64));
+        host.has_sealed_report |= one.is_sealed && !report;
         if (report && (!host.reported || host.reported->is_receipt))
             host.reported = std::move(report);
     }

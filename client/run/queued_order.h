@@ -13,6 +13,9 @@ namespace hearsay::client::runs {
 
 inline constexpr std::size_t kWordsListedMax = 16;  // further keys travel outside `to`
 
+// The daemon has turned names into keys, and marked roles with "@".
+bool is_key_word(const std::string& word);
+
 // The kept message that makes offline hosts run a command when they return, as this host's daemon
 // has it: docs/internals/RUN-PROTOCOL.md, "Queued orders". Everything throws Error.
 struct QueuedOrder {
@@ -26,9 +29,9 @@ struct QueuedOrder {
     api::RunConditions conditions = {};
     std::size_t unlisted_files = 0;  // the oldest offers, for which the order had no room
 
-    // `to` empty: all hosts.
+    // `to` empty: all hosts. For a sealed order it has whole keys.
     static QueuedOrder publish(Client& daemon, const Plan& plan, const std::vector<std::string>& to,
-                               const Hosts& promised);
+                               Secrecy secrecy, const Hosts& promised);
     // Nullopt: there is none, or it has expired or been withdrawn.
     static std::optional<QueuedOrder> find(Client& daemon, const std::string& id);
     // If that order has been withdrawn, returns when this is on disk: an earlier try may have

@@ -85,8 +85,8 @@ std::optional<Recorded> Recorded::read(Client& daemon, const std::string& id) tr
     const auto reply = ask_for<api::Runs>(daemon, R"("payloads":true,"run":)" + json_of(id));
     if (reply.runs.empty()) return std::nullopt;
     const api::Run& found = reply.runs[0];
-    Recorded run{found.id,        found.to, found.is_sealed,
-                 found.is_active, {},       found.conditions.value_or(api::RunConditions{})};
+    Recorded run{
+        found.id, found.to, found.is_active, {}, found.conditions.value_or(api::RunConditions{})};
     for (const api::RunHost& entry : found.hosts.value_or(std::vector<api::RunHost>()))
         run.hosts.emplace(entry.id, recorded_host(entry));
     return run;
@@ -101,7 +101,12 @@ void RecordWriter::drive(const Plan& plan) {
     const std::vector<std::string>& words = plan.order.words;
     opening_ = R"("to":)" + storable_list(plan.to) + R"(,"command":)" +
                (plan.secrecy == Secrecy::sealed ? storable_list({words[0]}) + R"(,"sealed":true)"
-                                                : storable_list(words));
+                                                : storable_list(words) + R"(,"sealed":false)");
+    if (plan.needs && plan.later_ms != 0) {
+        std::vector<std::string> offers;
+        for (const api::RunFile& file : plan.order.files) offers.push_back(file.id);
+        opening_ += R"(,"needs":)" + storable_list(offers);
+    }
     if (plan.conditions().is_set()) opening_ += "," + condition_members(plan.conditions());
 }
 

@@ -14,7 +14,6 @@ namespace hearsay::client::runs {
 struct Recorded {
     std::string id;  // whole, also if a prefix was asked for
     std::vector<std::string> to;
-    bool is_sealed = false;
     bool is_active = false;  // a client is still driving it
     Hosts hosts;
     api::RunConditions conditions;

@@ -1,8 +1,10 @@
 #include "client/run/roster.h"
 
 #include <algorithm>
+#include <set>
 
 #include "api/members.h"
+#include "api/rules.h"
 #include "api/selection.h"
 #include "api/service_record.h"
 #include "client/call.h"
@@ -64,6 +66,19 @@ Selection Roster::recipients(const std::vector<std::string>& words) {
     Selection selection{{}, reply.warnings, {}, reply.mistake};
     for (const api::Recipient& host : reply.hosts) selection.hosts.push_back({host.id, host.label});
     return selection;
+}
+
+bool Roster::is_open(const std::vector<std::string>& words) {
+    const auto narrows = [](const std::string& word) {
+        return word.starts_with('&') || word.starts_with('!');
+    };
+    if (std::ranges::any_of(words, narrows)) return false;
+    std::set<std::string> roles;  // they can be written without "@"
+    for (const api::ListedHost& host : ask_for<api::Rules>(daemon_).hosts)
+        roles.insert(host.roles.begin(), host.roles.end());
+    return words.empty() || std::ranges::any_of(words, [&](const std::string& word) {
+               return word.starts_with('@') || word.find('=') != word.npos || roles.contains(word);
+           });
 }
 
 void Roster::read_members() {

@@ -42,6 +42,9 @@ public:
     // The same for a sealed run.
     Selection recipients(const std::vector<std::string>& words);
 
+    // Whether a host that gets a tag or a role later, or joins, can come to match these words.
+    bool is_open(const std::vector<std::string>& words);
+
     void read_members();
     const std::map<std::string, Member>& members() const { return members_; }
     // Never throws. While the daemon is away or has just returned, anyone may be restarting.

@@ -17,6 +17,7 @@ std::string text_of_cause(std::string_view cause) {
         {"cannot_start", "could not be run"},
         {"files", "a shared file is not here in the version that it needs"},
         {"bad_order", "the order is not understood"},
+        {"needs_sealed", "only sealed commands are accepted: add --sealed, or name the hosts"},
         {"inherited", "it ran before this host got its present key"},
     };
     for (const auto& [name, text] : kTexts)

@@ -45,7 +45,7 @@ std::vector<KeptReports::Published> KeptReports::published(const std::string& ru
     std::vector<Published> own;
     for (const api::KeptMessage& kept : kept_on(client_, {api::kReportPrefix + run}).messages)
         if (kept.publisher == identity_)
-            own.push_back({kept.id, api::decoded(kept.payload_base64), kept.waiting_count == 0});
+            own.push_back({kept.id, kept.bytes, kept.waiting_count == 0});
     return own;
 }
 
@@ -118,7 +118,7 @@ bool KeptReports::advance(Pending& pending) {
 // True: what stands may have to be shrunk.
 bool KeptReports::publish(const Job& job, Reports::Entry run) {
     const bool is_kept = job.lifetime_ms > kUnkeptMaxMs;
-    const bool may_shrink = is_kept && job.is_recorded && !job.is_sealed;
+    const bool may_shrink = is_kept && job.is_recorded;
     if (is_kept && !published(job.run).empty()) return may_shrink;
     api::RunReport& report = run.report;
     // A sealed question has started a run with the id of this order.
@@ -137,33 +137,38 @@ bool KeptReports::publish(const Job& job, Reports::Entry run) {
         cut_middle(report.output, most);
         mark_cut(report.output, size);
     }
+    return send(job, report, job.lifetime_ms) > kShrunkAbove && may_shrink;
+}
+
+// Every member stores a report, so output is sealed even if its order was not. Returns the size.
+std::size_t KeptReports::send(const Job& job, const api::RunReport& report,
+                              std::uint64_t lifetime_ms) {
     const std::string topic = api::kReportPrefix + job.run;
     const std::string text = report.text();
-    const hearsay_publish_options options{static_cast<std::uint32_t>(job.lifetime_ms), 0};
-    if (job.is_sealed)
+    const hearsay_publish_options options{static_cast<std::uint32_t>(lifetime_ms), 0};
+    if (job.is_sealed || !report.output.empty())
         client_.publish_sealed({job.asker}, topic, text, options);
     else
         client_.publish_to({job.asker}, topic, text, options);
-    return may_shrink && text.size() > kShrunkAbove;
+    return text.size();
 }
 
 // Replaces the report by a receipt once the asker has it. False: not yet.
 bool KeptReports::shrink(const Job& job) {
     const std::vector<Published> own = published(job.run);
-    if (own.empty() || own.front().payload.size() <= kShrunkAbove) return true;
+    if (own.empty() || own.front().size <= kShrunkAbove) return true;
     // The daemon waits for no host that it does not know.
     if (!own.front().is_acknowledged || !is_member(job.asker)) return false;
-    std::optional<api::RunReport> receipt = api::RunReport::read(own.front().payload);
-    if (!receipt || receipt->is_receipt) return true;
-    receipt->output.clear();
-    receipt->is_receipt = true;
+    std::optional<Reports::Entry> run = lookup_(job.run);
+    if (!run || run->report.cause == "forgotten") return true;  // a restored host knows no better
+    api::RunReport& receipt = run->report;
+    receipt.output.clear();
+    receipt.is_receipt = true;
     // First, so that there is always one to find. It outlives the order by every clock.
     const std::uint64_t left_ms = job.expires_ms - std::min(job.expires_ms, unix_ms());
-    const auto lifetime_ms = static_cast<std::uint32_t>(
-        std::min(left_ms + Journal::kClocksApartMs + kUnkeptMaxMs, kKeptLifetimeMaxMs));
     if (own.size() == 1)
-        client_.publish_to({job.asker}, api::kReportPrefix + job.run, receipt->text(),
-                           {lifetime_ms, 0});
+        send(job, receipt,
+             std::min(left_ms + Journal::kClocksApartMs + kUnkeptMaxMs, kKeptLifetimeMaxMs));
     client_.withdraw(own.front().id);
     return true;
 }

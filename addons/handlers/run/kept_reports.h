@@ -70,13 +70,14 @@ private:
     };
     struct Published {
         std::string id;
-        std::string payload;
+        std::uint64_t size;
         bool is_acknowledged;
     };
 
     bool advance(Pending& pending);
     bool publish(const Job& job, Reports::Entry run);
     bool shrink(const Job& job);
+    std::size_t send(const Job& job, const api::RunReport& report, std::uint64_t lifetime_ms);
     std::vector<Published> published(const std::string& run);
     bool is_member(const std::string& key);
 

@@ -34,6 +34,12 @@ constexpr std::chrono::seconds kAskedAgainWithin{5};
 
 std::string sealed_sender(const Event& event) { return event.is_sealed ? event.publisher : ""; }
 
+// The only host that may learn of the run that this order starts; empty: it is no secret.
+std::string sole_reader(const Event& event) {
+    const auto order = RunOrder::read(event.job.input);
+    return order && order->is_sealed_by_default ? "" : sealed_sender(event);
+}
+
 // Why a host may not see or stop this run; empty: it may.
 std::string why_hidden(const Reports::Entry& run, const std::string& user,
                        const std::string& sealed_asker) {
@@ -221,7 +227,7 @@ bool Orders::recall(const Event& message) try {
             "was dealt with before this host was restored, and how it ended is no longer known "
             "here";
         settle(message.id,
-               {RunReport::read(*traces.report).value_or(unknown), sealed_sender(message)},
+               {RunReport::read(*traces.report).value_or(unknown), sole_reader(message)},
                message.remembered_ms());
     } else if (traces.is_cancelled) {
         os::log_info("audit: run " + message.id + " is cancelled by " + message.sender_text());
@@ -252,7 +258,7 @@ std::string Orders::await_files(const RunOrder& order, const Event& event,
     RunReport report = report_with_cause(RunState::failed, "files");
     report.why = "not begun: " + files.why();
     log_refusal(event, order.id, report.why);
-    settle(order.id, {report, sealed_sender(event)}, event.remembered_ms());
+    settle(order.id, {report, sole_reader(event)}, event.remembered_ms());
     return "";
 } catch (const client::Error& error) {
     return error.what();
@@ -325,7 +331,7 @@ const char* Orders::why_not_now(const Event& event) {
 
 void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
     const config::Handler& handler = rule.handler;
-    Reports::Entry entry{report_with_cause(RunState::failed, "interrupted"), sealed_sender(event)};
+    Reports::Entry entry{report_with_cause(RunState::failed, "interrupted"), sole_reader(event)};
     entry.report.user = handler.user;
     entry.report.began_boot = system_.boot();
     // As the next process is to report it, if this one ends first.
@@ -346,7 +352,7 @@ void Orders::begin(const RunOrder& order, const Event& event, Rule& rule) {
         return fail("cannot_start", error.what());
     }
     os::log_info("audit: " + handler.name + ": run " + order.id + " of " + event.sender_text() +
-                 ", as " + handler.user + ":" + command_text(order, event.is_sealed));
+                 ", as " + handler.user + ":" + command_text(order, !entry.sealed_to.empty()));
     entry.report = {.status = RunState::running,
                     .user = handler.user,
                     .began_boot = system_.boot(),
@@ -515,6 +521,8 @@ Reports::Entry Orders::report_of(const std::string& id) const {
     const std::string outcome = journal_.outcome_of(id, kOrderName);
     if (state == Journal::State::inherited)
         return {report_with_cause(RunState::skipped, "inherited")};
+    if (state == Journal::State::refused && outcome == "needs_sealed")
+        return {report_with_cause(RunState::refused, outcome)};
     if (state == Journal::State::refused)
         return {{.status = RunState::refused,
                  .why = "it was not allowed when its turn came, and will not run",

@@ -77,7 +77,9 @@ class Run(Iterator[Result]):
         promise.make()
         self._adopt()
         if plan.later and not plan.is_staged():
-            order = promise.queue(promise.audience())
+            # Every member stores the order, so it is sealed unless it is also for hosts that are not known yet.
+            is_open = promise.is_open()
+            order = promise.queue(promise.audience(is_open), sealed=not is_open)
             promise.known = {key: _RunHost(key, label) for key, label in order.waiting.items()}
             for host in self._hosts.values():
                 host.is_queued, host.lacks_order = not host.is_secondhand or order.is_open(), host.key in order.waiting
@@ -99,7 +101,7 @@ class Run(Iterator[Result]):
         offline = [host for host in self._hosts.values()
                    if host.state.status in ("off", "silent") and not host.is_secondhand]
         if offline:
-            self._promise.queue([host.word or host.key for host in offline])
+            self._promise.queue([host.key for host in offline], sealed=True)
         self._line.has_id = True
         for host in offline:
             host.is_queued = True
@@ -256,29 +258,31 @@ class Run(Iterator[Result]):
     # ---- asking
 
     def _questions(self, hosts: list[_RunHost]) -> Iterator[Answers]:
-        due: dict[tuple[str, bool], list[str]] = {}
+        due: dict[str, list[str]] = {}
         for host in hosts:
             # A host that was told to start is asked though it is offline, since that is how its return shows soonest.
             if self._line.is_online(host.key) or host.key in self._line.members and host.step != "look":
-                due.setdefault(("look" if host.step == "recheck" else host.step, host.sealed), []).append(host.key)
-        for (step, sealed), keys in due.items():
+                due.setdefault("look" if host.step == "recheck" else host.step, []).append(host.key)
+        for step, keys in due.items():
             # Only the answer about an unknown run says whether the host is shutting down.
             order = (self._plan.order(self.id) if step == "start" else
                      _order_of("look", os.urandom(8).hex()) if step == "probe" else
                      _order_of("wait" if step == "follow" else step, self.id))
-            yield from self._questions_to(keys, order, sealed)
+            yield from self._questions_to(keys, order)
 
-    def _questions_to(self, keys: list[str], order: bytes, sealed: bool, at_once: int = 16) -> Iterator[Answers]:
+    def _questions_to(self, keys: list[str], order: bytes, at_once: int = 16) -> Iterator[Answers]:
+        """Always sealed, since other members may relay a question and its answer."""
         for at in range(0, len(keys), at_once):
             some = keys[at:at + at_once]
             try:  # a large order may have to cross a link of 256 kbit/s
                 yield ask(_RUN_TOPIC, order, to=some, timeout=_RUN_SILENT + len(order) / 32_000, path=self._path,
-                          sealed=sealed)
+                          sealed=True)
             except Refused as error:
-                if error.code != "no_such_member":
+                # One that was banned or forgotten meanwhile must not cost the others. A sealed order grows with each.
+                if len(some) > 1 and error.code in ("no_such_member", "payload_too_large"):
+                    yield from self._questions_to(some, order, 1)
+                elif error.code != "no_such_member":
                     raise
-                if len(some) > 1:  # one that was banned or forgotten meanwhile must not cost the others
-                    yield from self._questions_to(some, order, sealed, 1)
 
     # ---- what hosts say
 
@@ -290,8 +294,6 @@ class Run(Iterator[Result]):
         host.heard_at = time.monotonic()
         if host.step == "probe":
             self._recover(host, said)
-        elif said.status == "refused" and not self._plan.words and not host.sealed:
-            host.sealed = self._has_moved = True  # it tells of a sealed run only when it is asked sealed
         else:
             if host.step in ("look", "recheck"):
                 host.boot = str(said.fields.get("boot", ""))
@@ -419,9 +421,10 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
     selected host has one Result, also if it is offline, and the daemon records them for Client.runs().
 
     It is ended after `timeout` seconds. Hosts that are off run it if they are back within `later`
-    seconds, an hour to 30 days. With `sealed`, as for Client.publish(), the command and its output are
-    encrypted end to end. It gets `stdin`, starts in `chdir` and has `env` too; a `script` runs in place of
-    the first word.
+    seconds, an hour to 30 days. The command and its output are encrypted end to end, except a command for later
+    whose `to` is all hosts or has a tag or role. With `sealed`, `to` is as for Client.publish(), no host logs the
+    arguments, and only this host gets the results. It gets `stdin`, starts in `chdir` and has `env` too; a `script`
+    runs in place of the first word.
 
     It runs only with the versions of the shared files `needs` that this host offers now. Without `needs`, a run for
     later depends on all that this host offers; with an empty list, on none.
@@ -444,7 +447,7 @@ def run(command: Iterable[str | bytes], *, to: str | Iterable[str] | None = None
     plan.head = {key: value for key, value in {
         "timeout": math.ceil(timeout or 0), "script": len(plan.script), "stdin": len(plan.input),
         "chdir": chdir and os.fspath(chdir), "env": dict(env or {}), "reboots": wait_reboot,
-        "wait": plan.conditions()}.items() if value}
+        "wait": plan.conditions(), "sealed_by_default": not sealed}.items() if value}
     if any(limit is not None and limit <= 0 for limit in (timeout, wait_timeout)):
         raise ValueError("`timeout` and `wait_timeout` are more than 0")
     _check_plan(plan)
@@ -461,12 +464,12 @@ def run_results(run_id: str, *, to: str | Iterable[str] | None = None, path: str
     """How an earlier run stands now, on all of its hosts or on those of `to`. One that another host has
     started needs its `to` again, unless it was for later.
 
-    A sealed run is found without `sealed` too, but the id of another host's may then be sent in plain text.
+    With `sealed`, `to` is resolved as for Client.publish(). A sealed run is found without it too.
     """
     if not re.fullmatch("[0-9a-f/]{6,40}", run_id):
         raise ValueError(f"{run_id!r} is not the id of a run")
     found = Run(run_id, to, path)
-    found._plan.sealed = found._promise.sealed = sealed
+    found._plan.sealed = sealed
     found._promise.find(run_id)
     found.id, found._has_begun = found._promise.id, True
     found._adopt()

@@ -20,12 +20,12 @@ class _RunHost:
 
     key: str
     label: str
-    sealed: bool = False
     step: str = "look"
     word: str = ""  # that addresses a queued order to it, and after a reinstall to its new key
     # What this host knows without asking it.
     recorded: Result | None = None
     reported: Result | None = None
+    has_sealed_report: bool = False  # which only the host that queued the order can read
     is_queued: bool = False    # an order that still stood is addressed to it
     lacks_order: bool = False  # it has not acknowledged that
     is_reinstalled: bool = False
@@ -70,6 +70,8 @@ class _RunHost:
     def state_heard(self, said: Result) -> Result:
         """Only the record knows whether the host came back afterwards, and it outlasts the host's report."""
         known = self.recorded
+        if self.reported and not said.output:
+            said = dataclasses.replace(said, output=self.reported.output)
         if known and _is_recovering(known):
             return known
         if wanted := self.open_conditions(said):
@@ -88,7 +90,8 @@ class _RunHost:
             return known
         if seen.status == "skipped" and self.is_reinstalled:
             return self.result("skipped", "replaced", "was reinstalled, and the order has not passed to its new key; "
-                               "a keeper passes it on with `hearsay network accept`")
+                               "`hearsay network accept` passes on an order that has a tag or role, and a sealed one "
+                               "has to be queued again")
         if seen.status == "skipped":  # the record may know why
             return known if known and known.status == "refused" and not self.is_queued else seen
         if is_away and known and known.status in ("skipped", "refused"):
@@ -102,6 +105,8 @@ class _RunHost:
         return known if is_away and known and known.status == "off" else seen
 
     def _state_queued(self) -> Result:
+        if self.has_sealed_report:
+            return self.result("lost", "hidden", "has reported, but only the host that queued the run can read that")
         if not self.is_cancelled:
             return self.result("later")
         if self.misses_cancel:

@@ -20,6 +20,7 @@ _RUN_LOOK_STANDS, _RUN_SETTLE_AFTER_MENTION = 1, 10
 _RUN_WAIT_TIMEOUT = 900.0
 _KEPT_MIN, _KEPT_MAX = 3601, 30 * 86400  # seconds
 _KEPT_SIZE_MAX = 64 << 10
+_SEAL_OVERHEAD, _SEAL_PER_HOST = 137, 88  # bytes for one recipient, and for each further one
 _POWER_WORDS = (b"reboot", b"poweroff", b"halt", b"kexec", b"soft-reboot", b"shutdown")
 
 
@@ -51,7 +52,7 @@ class _Plan:
     """What the caller of run() has asked for; without `words` it only looks at an earlier run."""
 
     to: list[str]
-    sealed: bool
+    sealed: bool  # as the caller has asked; all that has fixed recipients is sealed anyway
     words: list[bytes] = dataclasses.field(default_factory=list)
     head: dict[str, Any] = dataclasses.field(default_factory=dict)  # more keys of the order
     script: bytes = b""
@@ -146,7 +147,7 @@ def _check_plan(plan: _Plan) -> None:
             (not plan.at_once and (plan.pause or plan.max_failures), "`pause` and `max_failures` need `at_once`"),
             (plan.later is not None and plan.later < 3600, "a run for later waits 1 hour to 30 days"),
             (size - len(plan.script) - len(plan.input) > _KEPT_SIZE_MAX, "a command has at most 64 KiB"),
-            (size > _ANSWER_MAX, "a command with its script and input has at most 1 MiB"),
+            (size + _SEAL_OVERHEAD > _ANSWER_MAX, "a command with its script and input has at most 1 MiB"),
             (plan.later and size > _KEPT_SIZE_MAX, "a command for later has at most 64 KiB, with its script and input"),
             (not all(re.fullmatch(r"(?!HEARSAY_)[A-Za-z_]\w*", name, re.ASCII) and isinstance(value, str)
                      for name, value in variables.items()),

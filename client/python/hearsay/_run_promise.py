@@ -16,8 +16,8 @@ from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, _log
 from ._protocol import _selection
 from ._records import _time_of
 from ._run_host import _recorded_host, _RunHost
-from ._run_plan import (_KEPT_MIN, _KEPT_SIZE_MAX, _RAN_TOPIC, _RUN_DAEMON_BACK, _RUN_TOPIC, _has_ended, _head_of,
-                        _Plan, _result_in)
+from ._run_plan import (_KEPT_MIN, _KEPT_SIZE_MAX, _RAN_TOPIC, _RUN_DAEMON_BACK, _RUN_TOPIC, _SEAL_OVERHEAD,
+                        _SEAL_PER_HOST, _has_ended, _head_of, _Plan, _result_in)
 from ._times import _has_passed
 
 # Seconds that a failure takes to show if a program offers its service without `notice`. That is the default interval
@@ -63,7 +63,6 @@ class _Promise:
         self.disk_error: Refused | None = None  # is raised when the run is over
         self.is_narrowed = False  # to other hosts than the run's own
         self.is_recorded = self.is_active = False
-        self.sealed = plan.sealed
         self.conditions: dict[str, Any] = {}
         self._former_keys: set[str] = set()
         self._plan, self._path = plan, path
@@ -90,7 +89,6 @@ class _Promise:
             self.known = {one["id"]: _recorded_host(one) for one in record["hosts"]}
         self._read_kept(adds_reporters=not record)  # anybody can report: a record has those who were selected
         self._learn_replacements()
-        self.sealed |= bool(record and record["sealed"] or self.order and self.order.sealed)
         repeats_selection = bool(record) and sorted(to) == sorted(record["to"])
         self.is_narrowed = bool(to) and not repeats_selection
         if not self.is_narrowed:
@@ -102,21 +100,34 @@ class _Promise:
 
     def add(self, key: str, label: str) -> _RunHost:
         if key not in self.hosts:
-            self.hosts[key] = _RunHost(key, label or key[:16], self.sealed)
+            self.hosts[key] = _RunHost(key, label or key[:16])
             self._inform(self.hosts[key])
         return self.hosts[key]
 
-    def audience(self) -> list[str]:
-        """The words for the order: it has to reach every promised host, whatever becomes of its tags, and those
-        that match later."""
+    def is_open(self) -> bool:
+        """Whether a host that gets a tag or a role later, or joins, can come to be a target."""
         to = self._plan.to
-        if not to:
-            return to
-        words = [] if self.sealed or any(word.startswith(("&", "!")) for word in to) else to
-        return words + [host.word or key for key, host in self.hosts.items() if not host.is_secondhand] or to
+        if self._plan.sealed or any(word.startswith(("&", "!")) for word in to):
+            return False
+        roles = {role for host in self.call("network.rules")["hosts"] for role in host["roles"]}  # "@" is optional
+        return not to or any(word.startswith("@") or "=" in word or word in roles for word in to)
 
-    def queue(self, to: list[str]) -> _QueuedOrder:
-        promised = {key: host.label for key, host in self.hosts.items()}
+    def audience(self, is_open: bool) -> list[str]:
+        """The words for the order: it has to reach every promised host, whatever becomes of its tags. An open order
+        also reaches those that match later, and any other has only keys."""
+        to = self._plan.to
+        if is_open and not to:
+            return to
+        # The key of a host that has yet to join is not dropped: the daemon refuses to seal for it.
+        words = [word for word in to if is_open or re.fullmatch("[a-z0-9]{52}", word) and word not in self.hosts]
+        words += [is_open and host.word or key for key, host in self.hosts.items() if not host.is_secondhand]
+        if not words:
+            raise Refused("no_such_member", "no host is selected")
+        return words
+
+    def queue(self, to: list[str], sealed: bool) -> _QueuedOrder:
+        # A sealed order lists its recipients anyway.
+        promised = {} if sealed else {key: host.label for key, host in self.hosts.items()}
         more: dict[str, Any] = {"recorded": True}
         if self._plan.needs is None:
             files = more["files"] = [file for file, _ in self._standing_offers()]
@@ -129,15 +140,18 @@ class _Promise:
         order = self._plan.order("", hosts=promised, **more)
         if len(order) > _KEPT_SIZE_MAX:  # the record still has them
             order = self._plan.order("", **more)
+        if sealed and len(order) + _SEAL_OVERHEAD + (len(to) - 1) * _SEAL_PER_HOST > _KEPT_SIZE_MAX:
+            raise Refused("payload_too_large", "a command for later has at most 64 KiB, of which sealing takes 88 "
+                          "bytes for each host: shorten it, or queue it for fewer hosts at a time")
         try:
-            reply = self.call("publish.sealed" if self.sealed else "publish", order, topic=_RUN_TOPIC,
-                              lifetime=max(self._plan.later or 0, _KEPT_MIN), **_selection(to or None, self.sealed))
+            reply = self.call("publish.sealed" if sealed else "publish", order, topic=_RUN_TOPIC,
+                              lifetime=max(self._plan.later or 0, _KEPT_MIN), **_selection(to or None, sealed))
         except Refused as error:
             if error.code != "not_saved":
                 raise
             reply, self.disk_error = error._reply, error  # the order has been sent all the same
         self.id = reply["message"]
-        self.order = _QueuedOrder(self.id, to, self.sealed, True, promised, dict(zip(reply["away_ids"], reply["away"])))
+        self.order = _QueuedOrder(self.id, to, sealed, True, promised, dict(zip(reply["away_ids"], reply["away"])))
         return self.order
 
     def state_needs(self, names: list[str]) -> None:
@@ -216,7 +230,7 @@ class _Promise:
             raise Refused("no_such_member", reply["mistake"])
         for one in reply.get("recipients", reply.get("hosts", ())):
             host = self.add(one["id"], one["label"])
-            host.word, host.is_secondhand = "" if self.sealed else one.get("word", ""), one.get("secondhand", False)
+            host.word, host.is_secondhand = one.get("word", ""), one.get("secondhand", False)
 
     def _add_audience(self) -> None:
         if self.order is None:
@@ -243,6 +257,7 @@ class _Promise:
                 continue
             host = self.known.setdefault(kept["publisher"], _RunHost(kept["publisher"], kept["label"]))
             report = _result_in(host.key, host.label, base64.b64decode(kept["payload_base64"] or ""))
+            host.has_sealed_report |= kept.get("sealed", False) and not report
             if report and (not host.reported or host.reported.fields.get("receipt")):
                 host.reported = report
 
@@ -265,7 +280,7 @@ class _Promise:
         known, order = self.known.get(host.key), self.order
         if known:
             host.recorded, host.reported, host.is_reinstalled = known.recorded, known.reported, known.is_reinstalled
-            host.recorded_at = known.recorded_at
+            host.recorded_at, host.has_sealed_report = known.recorded_at, known.has_sealed_report
         host.conditions = self.conditions
         if order:
             host.lacks_order = host.key in order.waiting
@@ -339,8 +354,10 @@ class _RunLine:
             return
         if plan.words and not self._is_driving:
             command = [word.decode("utf-8", "replace") for word in plan.words[:1 if plan.sealed else None]]
+            offers = [file["id"] for file in plan.head.get("files", ())]
             self._call("run.record", run=promise.id, command=_storable(command), to=_storable(plan.to),
-                       sealed=plan.sealed, wait=False,
+                       sealed=plan.sealed, needs=_storable(offers) if plan.later and plan.needs is not None else None,
+                       wait=False,
                        **{"wait_" + key: value for key, value in plan.conditions().items()})
             self._is_driving = True
             self.unwritten |= promise.hosts.keys()  # it may have crashed before writing

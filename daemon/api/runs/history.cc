@@ -79,6 +79,18 @@ void write_sized(ByteWriter& writer, ByteView bytes) {
 
 ByteView read_sized(ByteReader& reader) { return reader.bytes(reader.u32()); }
 
+void write_words(ByteWriter& writer, const std::vector<std::string>& words) {
+    writer.u16(static_cast<std::uint16_t>(words.size()));
+    for (const std::string& word : words) write_sized(writer, bytes_of(word));
+}
+
+std::vector<std::string> read_words(ByteReader& reader) {
+    std::vector<std::string> words;
+    for (std::size_t left = reader.u16(); left > 0 && reader.ok(); --left)
+        words.emplace_back(text_of(read_sized(reader)));
+    return words;
+}
+
 Bytes head_record(const RecordedRun& run, std::size_t promised) {
     Bytes record;
     ByteWriter writer(record);
@@ -89,15 +101,14 @@ Bytes head_record(const RecordedRun& run, std::size_t promised) {
     writer.u64(run.until_ms);
     writer.u8(three_flags(run.is_sealed, run.is_command_cut, run.is_closed));
     writer.u32(static_cast<std::uint32_t>(promised));
-    for (const auto* const words : {&run.to, &run.command}) {
-        writer.u16(static_cast<std::uint16_t>(words->size()));
-        for (const std::string& word : *words) write_sized(writer, bytes_of(word));
-    }
-    if (run.conditions.is_set()) {
+    write_words(writer, run.to);
+    write_words(writer, run.command);
+    if (run.conditions.is_set() || run.needs) {
         writer.u8(run.conditions.reboot ? 1 : 0);
         write_sized(writer, bytes_of(run.conditions.service));
         writer.u64(run.conditions.timeout_s);
     }
+    if (run.needs) write_words(writer, *run.needs);
     return record;
 }
 
@@ -108,13 +119,11 @@ std::size_t read_head_record(ByteReader& reader, RecordedRun& run) {
     run.until_ms = reader.u64();
     read_three_flags(reader, run.is_sealed, run.is_command_cut, run.is_closed);
     const std::size_t promised = reader.u32();
-    for (auto* const words : {&run.to, &run.command}) {
-        words->clear();
-        for (std::size_t left = reader.u16(); left > 0 && reader.ok(); --left)
-            words->emplace_back(text_of(read_sized(reader)));
-    }
+    run.to = read_words(reader);
+    run.command = read_words(reader);
     if (!reader.rest().empty())
         run.conditions = {reader.u8() != 0, std::string(text_of(read_sized(reader))), reader.u64()};
+    if (!reader.rest().empty()) run.needs = read_words(reader);
     return promised;
 }
 
@@ -211,6 +220,7 @@ RecordedRun& RunHistory::add(const std::string& id, const std::string& user,
 void RunHistory::describe(RecordedRun& run, const std::vector<std::string>& command,
                           const std::vector<std::string>& to) {
     run.to = cut_words(to);
+    if (run.needs) run.needs = cut_words(*run.needs);
     run.command = cut_words(command);
     if (run.is_sealed && run.command.size() > 1) run.command.resize(1);
     run.is_command_cut = !run.is_sealed && run.command != command;

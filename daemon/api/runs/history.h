@@ -50,6 +50,7 @@ struct RecordedRun {
     std::vector<std::string> command;
     std::map<crypto::NodeId, RecordedHost> hosts;
     api::RunConditions conditions;
+    std::optional<std::vector<std::string>> needs;  // see api::Run
 
     // Not stored.
     std::uint64_t number = 0;  // in order of creation, whatever the clock said
@@ -64,7 +65,7 @@ struct RecordedRun {
 // all of a run's head or of one host, and the last one counts:
 //
 //     1 | id | user | created u64 | until u64 | flags u8 | promised hosts u32 | to | command
-//       [| waits for a reboot u8 | service | wait timeout u64]
+//       [| waits for a reboot u8 | service | wait timeout u64 [| needs]]
 //     2 | id | key[32] | label | state | cause | why | exit u16 | at u64 | flags u8
 //       | letter | payload
 //

@@ -92,7 +92,8 @@ api::Run listed_run(const RecordedRun& run, bool shows_command, std::uint64_t no
             .is_command_cut = run.is_command_cut,
             .host_count = run.hosts.size(),
             .states = {counts.begin(), counts.end()},
-            .conditions = run.conditions.is_set() ? std::optional(run.conditions) : std::nullopt};
+            .conditions = run.conditions.is_set() ? std::optional(run.conditions) : std::nullopt,
+            .needs = run.needs};
 }
 
 }  // namespace
@@ -135,7 +136,8 @@ std::optional<ApiError> RunRecorder::apply(const Output& client, const RecordRun
         return ApiError{"too_many_hosts", "a run has at most 4096 hosts"};
     if (run == nullptr) run = &history_.add(id, client.caller().user(), now_ms);
     if (request.command) {
-        run->is_sealed = run->is_sealed || request.sealed;
+        run->is_sealed = request.sealed.value_or(run->is_sealed);
+        run->needs = request.needs;
         RunHistory::describe(*run, *request.command, request.to.value_or(run->to));
         run->is_driven = true;
         run->is_closed = false;
@@ -215,7 +217,8 @@ void RunRecorder::take_order(const gossip::KeptMessage& order) {
     run.has_order = true;
     if (run.until_ms != 0) return;
     run.until_ms = order.ends_ms();
-    run.is_sealed = run.is_sealed || order.letter.is_sealed;
+    // Only its client knows whether the command of a sealed order may be stored here.
+    if (run.command.empty()) run.is_sealed = order.letter.is_sealed;
     if (run.command.empty() && !run.is_sealed) {
         const auto read = api::RunOrder::read(text_of(order.payload));
         RunHistory::describe(run, read.value_or(api::RunOrder{}).words, order.letter.to);

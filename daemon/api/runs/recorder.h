@@ -16,7 +16,8 @@ struct RecordRunRequest : TypedRequest {
     std::string run = needed_text("run");
     List command = list("command");
     List to = list("to");
-    bool sealed = flag("sealed");
+    Choice sealed = choice("sealed");
+    List needs = list("needs");
     List hosts = list("hosts");
     List labels = list("labels");
     Text state = text("state");

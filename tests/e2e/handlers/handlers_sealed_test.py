@@ -74,11 +74,10 @@ class Sealed(RunCase):
         self.service.write("job", "tee -a $OUT; echo $HEARSAY_SEALED >> $OUT; exit 1", "sealed = true\nanswer = true",
                            publisher="@ops")
         eventually(lambda: self.service.has_count("job", "sealed", True), "the files to be read")
-        for words in (("run", *self.to_beta, "true"), ("run", "--later", "7d", *self.to_beta, "true"),
-                      ("ask", *self.to_beta, "t")):
-            refused = self.a.command(*words)
-            self.assertEqual(refused.returncode, 1)
-            self.assertIn("only sealed requests are accepted", refused.stdout + refused.stderr)
+        refused = self.a.command("ask", *self.to_beta, "t")
+        self.assertEqual(refused.returncode, 1)
+        self.assertIn("only sealed requests are accepted", refused.stdout + refused.stderr)
+        self.assertEqual(question(self.a, "ask", "look", "abcdef", self.b), ("refused", ""))
         self.assertEqual(self.a.command("run", "--sealed", *self.to_beta, "true").returncode, 0)
         self.a.call("publish", b"plain\n", topic="t")
         self.a.call("publish.sealed", f"{MARKER}\n".encode(), topic="t", to=[self.to_beta[1]])

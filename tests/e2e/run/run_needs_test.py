@@ -2,6 +2,7 @@
 import base64
 import unittest
 
+from support.bad_days import come_back
 from support.module_runs import ThroughModule
 from support.orders import new_id, read_report, state_of
 from support.runs_with_files import FilesAndRunsCase
@@ -18,11 +19,11 @@ class Scenarios:
                 self.queue_run("--needs", "build/step.sql", *self.install("step.sql")),
                 self.queue_run("--needs", "step.sql", "--needs", "image", "true"),
                 self.queue_run("--needs", "app.pkg", *self.install())]
-        order = read_report(base64.b64decode(self.a.call("kept", message=runs[1], payloads=True)["kept"][0]
-                                             ["payload_base64"]))
-        self.assertEqual([(file["name"], len(file["hash"])) for file in order["files"]], [("step.sql", 64)])
         self.share("new")
         self.come_back()
+        kept, = eventually(lambda: self.beta.call("kept", message=runs[1], payloads=True)["kept"], "the order")
+        order = read_report(base64.b64decode(kept["payload_base64"]))
+        self.assertEqual([(file["name"], len(file["hash"])) for file in order["files"]], [("step.sql", 64)])
         outcomes = [self.outcome(run) for run in runs]
         self.assertEqual(([status for status, _ in outcomes], self.written()),
                          (["ok", "ok", "failed", "failed"], ["nothing", "step"]))
@@ -55,6 +56,7 @@ class Scenarios:
         runs = [self.queue_run(*words, "true") for words in ([], ["--needs", "app.pkg"], ["--needs-nothing"])]
         self.a.command("run", "--sealed", "--to", self.beta_key, "--later", "7d", "true")
         runs.append(self.last_run())
+        come_back(self.a)  # the stated files are in the record
         self.assertEqual(warnings_of("monday", *runs), [[]] * 4)
         self.assertEqual(warnings_of("tuesday", *runs), [[True], [False], [], [True]])
         self.switch_on(self.beta)  # without hearsay-files, so it has the orders and cannot start them

@@ -84,10 +84,11 @@ class SealedRun(SharedNetwork):
         results.wait_for('"label":"db1","status":"running"')
 
     def test_a_host_that_takes_only_sealed_orders_says_so(self):
-        done = self.typed("run", "--to", "@db", "--", "true", code=1)
+        self.assertEqual(self.typed("run", "--to", "@db", "--", "true").stdout, "db1, db2 (2 hosts): exit 0\n")
+        done = self.typed("run", "--to", "@db", "--later", "1h", "--", "true", code=1)
         self.assertEqual(done.stdout, "db1: exit 0\ndoes not allow it: db2\n")
         self.assertRegex(done.stderr, r"(?m)^hearsay: db2: .*sealed")
-        result, = hearsay.run(["true"], to="db2", path=self.path)
+        result, = (one for one in hearsay.run(["true"], to="@db", later=3600, path=self.path) if one.label == "db2")
         self.assertEqual(result.status, "refused")
         self.assertIn("sealed", result.why)
 
