@@ -125,9 +125,21 @@ std::vector<std::string> words_for_hosts(const api::Selection& selected) {
     return words;
 }
 
+// Every member can fetch a file that is not sealed, and it lands readable by all users.
+void refuse_if_private(const files::Original& original, const ShareOptions& options) {
+    if (options.is_sealed || original.private_entry().empty()) return;
+    const std::string path = shell_word(options.path);
+    const std::string name = options.name.empty() ? "" : " --as " + shell_word(options.name);
+    throw Stop{kExitRefused,
+               printable(original.private_entry()) +
+                   " is private on this host, and every user of other hosts could read its copy, "
+                   "so nothing was shared.\nTo keep it private: hearsay share " +
+                   path + name + " --sealed --to HOST\nIf it is no secret: chmod -R o+rX " + path};
+}
+
 void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime) {
     const files::Original original(options.path);
-    if (!options.is_sealed) warn_if_private(options.path);
+    refuse_if_private(original, options);
     const std::string name =
         typed_file_name(options.name.empty() ? last_name_in(options.path) : options.name);
     const Recipients recipients =

@@ -1,9 +1,6 @@
 #include "cli/files/offering.h"
 
-#include <filesystem>
-
 #include "addons/files/local/audience.h"
-#include "addons/files/local/line.h"
 #include "api/kept.h"
 #include "api/names.h"
 #include "api/run.h"
@@ -38,18 +35,32 @@ std::optional<api::KeptMessage> kept_offer(Visit& visit, const Json& id) {
     return found.empty() ? std::nullopt : std::optional(found.front());
 }
 
-// The hosts that lack a queued order or, once all have it, those on which it has yet to start.
-std::vector<std::string> hosts_yet_to_run(Client& client, const api::KeptMessage& order) try {
-    if (!order.waiting.empty()) return order.waiting;
-    std::vector<std::string> labels;
-    const auto recorded = ask_for<api::Runs>(client, R"("run":)" + Json(order.id).dump());
-    for (const api::Run& run : recorded.runs)
-        for (const api::RunHost& host : run.hosts.value_or(std::vector<api::RunHost>()))
-            if (host.state == name_of(api::RunState::later)) labels.push_back(host.label);
-    return labels;
+std::optional<api::Run> record_of(Client& client, const api::KeptMessage& order) try {
+    return ask_for<api::Runs>(client, R"("run":)" + Json(order.id).dump()).runs.at(0);
 } catch (const Error& error) {
     if (error.code() != HEARSAY_REFUSED) throw;
-    return {};  // it has no record
+    return std::nullopt;
+}
+
+// The hosts that lack a queued order or, once all have it, those on which it has yet to start.
+std::vector<std::string> hosts_yet_to_run(const api::KeptMessage& order,
+                                          const std::optional<api::Run>& record) {
+    if (!order.waiting.empty() || !record || !record->hosts) return order.waiting;
+    std::vector<std::string> labels;
+    for (const api::RunHost& host : *record->hosts)
+        if (host.state == name_of(api::RunState::later)) labels.push_back(host.label);
+    return labels;
+}
+
+// The sender cannot read an order that it has sealed, but its record has the stated files.
+std::optional<api::RunOrder> files_of_order(const api::KeptMessage& message,
+                                            const std::optional<api::Run>& record) {
+    if (auto order = api::RunOrder::read(api::decoded(message.payload_base64))) return order;
+    if (!record || !record->needs) return std::nullopt;
+    api::RunOrder order;
+    order.needs = record->needs->size();
+    for (const std::string& id : *record->needs) order.files.emplace_back().id = id;
+    return order;
 }
 
 }  // namespace
@@ -126,10 +137,10 @@ void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own
         visit.ask<api::Kept>({{"topics", Json::array({api::kRunTopic})}, {"payloads", true}});
     for (const api::KeptMessage& message : kept.messages) {
         if (message.publisher != own_key) continue;
-        const auto order = api::RunOrder::read(api::decoded(message.payload_base64));
-        // The order cannot be read here if it is sealed.
+        const auto record = record_of(visit.client(), message);
+        const auto order = files_of_order(message, record);
         if (order ? !replaces_version_of(*order) : offer.value("same_earlier", 0) > 0) continue;
-        const std::vector<std::string> hosts = hosts_yet_to_run(visit.client(), message);
+        const std::vector<std::string> hosts = hosts_yet_to_run(message, record);
         if (hosts.empty()) continue;
         std::string text = "run " + message.id + (order ? " was" : " may have been") +
                            " queued with another version of " + printable(name) +
@@ -141,24 +152,6 @@ void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own
                     message.id + "`, and queue it again there with --needs-nothing or --needs";
         warn_once(text);
     }
-}
-
-void warn_if_private(const std::string& path) try {
-    namespace fs = std::filesystem;
-    const auto warn_of = [](const fs::path& entry, const fs::file_status& status) {
-        if (fs::is_symlink(status) ||
-            (status.permissions() & fs::perms::others_read) != fs::perms::none)
-            return false;
-        warn_once(printable(entry.native()) +
-                  " is private on this host, but every member can fetch a copy and every local "
-                  "user can read it; to keep it private: --sealed --to HOST");
-        return true;
-    };
-    if (warn_of(path, fs::status(path)) || !fs::is_directory(path)) return;
-    for (const auto& entry : fs::recursive_directory_iterator(path))
-        if (warn_of(entry.path(), entry.symlink_status())) return;
-} catch (const std::filesystem::filesystem_error& error) {
-    files::fail("cannot read " + path, error.code().value());
 }
 
 }  // namespace hearsay::client

@@ -26,7 +26,5 @@ void withdraw_replaced(Visit& visit, const Json& words, const std::string& new_m
 
 // Warns of this host's queued runs that `offer` takes their version of its name from.
 void warn_of_queued_runs(Visit& visit, const Json& offer, const std::string& own_key);
-// Warns if `path`, or something in it, is closed to other users: a plain copy is not.
-void warn_if_private(const std::string& path);
 
 }  // namespace hearsay::client

@@ -26,6 +26,13 @@ Entry entry_for(const std::string& top, const std::string& path, const struct st
     return {Entry::Kind::link, 0, path, std::string(target, static_cast<std::size_t>(size))};
 }
 
+// An empty file, such as a lock, hides nothing.
+bool is_private(const struct stat& status) {
+    const mode_t needed = S_ISDIR(status.st_mode) ? S_IROTH | S_IXOTH : S_IROTH;
+    const bool is_empty = S_ISREG(status.st_mode) && status.st_size == 0;
+    return (status.st_mode & needed) != needed && !is_empty;
+}
+
 // The kernel makes up the content of files in /proc and /sys, and reports a size of 0 or 4,096.
 void require_true_size(const FileDescriptor& file, const std::string& path, std::uint64_t size) {
     std::array<std::uint8_t, 2> end{};
@@ -108,6 +115,8 @@ Original::Seen Original::look() const {
     ListingCheck check;
     walk("", [&](const Entry& entry, const struct stat& status) {
         check.add(entry);
+        if (seen.private_entry.empty() && is_private(status))
+            seen.private_entry = top_ + entry.path;
         seen.room +=
             kEntryRoom + std::min(entry.size, static_cast<std::uint64_t>(status.st_blocks) * 512);
         seen.stamp += std::hash<std::string>()(entry.path + " " + std::to_string(entry.size) + " " +

@@ -19,6 +19,8 @@ public:
     std::uint64_t size() const { return seen_.size; }
     // What the copy will take, about.
     std::uint64_t room() const { return seen_.room; }
+    // The first file or directory in it that not every user may read; empty: there is none.
+    const std::string& private_entry() const { return seen_.private_entry; }
 
     // Throws, and sends no end, if anything has changed since that look. `tell` hears how many
     // bytes are done.
@@ -30,6 +32,7 @@ private:
         std::uint64_t size = 0;
         std::uint64_t room = 0;
         std::size_t stamp = 0;  // of all paths, sizes and times of change
+        std::string private_entry;
     };
 
     Seen look() const;

@@ -176,12 +176,23 @@ class Store(unittest.TestCase):
         self.assertIn("gamma: the offer expired", command.communicate(timeout=2 * PATIENCE)[1])
         eventually(lambda: not self.alpha.file("expires"), "the sender's copy to go", 2 * PATIENCE)
 
-    def test_a_private_file_is_shared_with_a_warning_or_sealed(self):
-        key = self.original("tls/key", b"secret")
-        self.assertEqual(self.alpha.run("share", key.parent, "--as", "open").stderr, "")
+    def test_a_private_file_is_shared_only_sealed(self):
+        key = self.original("tls/inner/key", b"secret")
+        top = key.parent.parent
+        (top / "lock").touch(0o600)
+        (top.parent / "link").symlink_to(key)
+        for closed, mode, path in ((key, 0o600, key), (key, 0o640, top), (key, 0o600, top.parent / "link"),
+                                   (key.parent, 0o744, top), (top, 0o711, top)):
+            closed.chmod(mode)
+            for more in ([], ["--to", "beta"], ["--dry-run"]):
+                done = self.alpha.daemon.command("share", str(path), "--as", "open", *more)
+                self.assertEqual((done.returncode, done.stdout), (1, ""))
+                self.assertRegex(done.stderr, f"(?s){closed} is private on this host.*--as open --sealed --to HOST")
+            subprocess.run(done.stderr.rpartition(": ")[2], shell=True, check=True)
+        self.assertEqual(self.offers_for("open"), [])
+        (top / "lock").chmod(0o600)
+        self.assertEqual(self.alpha.run("share", top, "--as", "open").stderr, "")
         key.chmod(0o600)
-        for path in (key, key.parent):
-            self.assertRegex(self.alpha.run("share", path).stderr, f"{key} is private on this host.*--sealed")
         self.assertEqual(self.alpha.run("share", key, "--as", "shut", "--sealed", "--to", self.beta.key).stderr, "")
 
     def test_hosts_are_selected_as_for_other_verbs(self):
