@@ -31,7 +31,7 @@ hearsay clients --problems)"},
 # Find out why hosts do not meet; as root it also reads the firewall's rules
 sudo hearsay doctor)"},
     {"console", R"(
-# Print a link to the web console that also shows the workers' errors that you may read
+# Print a link with which the web console also shows workers' errors
 hearsay console
 # The same for a console that listens on another address
 hearsay console http://192.0.2.10:4328)"},
