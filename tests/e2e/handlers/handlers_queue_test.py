@@ -86,7 +86,7 @@ class Queue(OrdersCase):
         eventually(self.written, "it to begin")
         self.a.stop()
         self.open_gate()
-        self.kept_report(run, at=beta)
+        eventually(lambda: beta.call("kept", topics=[f"hearsay/ran/{run}"])["kept"], "the report")
         self.services["beta"].stop()
         beta.stop()
         self.boot(beta)

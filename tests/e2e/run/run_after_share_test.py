@@ -45,7 +45,8 @@ class AfterShare(FilesAndRunsCase):
             for step in ("one", "two"):
                 done = self.share(f"{name}:{step}", *words, name=name, to=self.beta_key)
                 runs[name, step] = self.queue_run(*self.install(name))
-            self.assertIn(f"run {runs[name, 'one']} was queued with another version of {name}", done.stderr)
+            self.assertIn(f"run {runs[name, 'one']} may have been queued with another version of {name}",
+                          done.stderr)
         self.come_back()
         for (name, step), run in runs.items():
             status, why = self.outcome(run)
