@@ -326,7 +326,6 @@ void Conversation::handle_request() {
     has_only_called_ &= leaves_no_state(*request.op);
     Output& output = current_->output();
     output.warn(request.pattern_warning);
-    output.warn(request.warning);
     output.set_cost(cost_until_reply(request));
     if (only_lists(request) && !output.memory().admits(SIZE_MAX))
         list_without_memory(request);

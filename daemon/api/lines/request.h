@@ -69,7 +69,6 @@ struct ApiRequest {
     std::vector<std::uint64_t> sizes{};  // of the payloads that follow the line
     bool has_sizes = false;              // it said "sizes", not "size"
     Bytes headers{};                     // encoded: daemon/gossip/types/headers.h
-    std::string warning{};  // for the reply: of keys that the line had, and `op` does not take
     std::string pattern_warning{};  // for the reply: of a pattern that was probably not meant
     std::vector<std::pair<std::string_view, ApiValue>> values{};  // of the keys that `op` takes
 

@@ -20,22 +20,6 @@ constexpr double kSecondsMax = 1e9;
 constexpr std::string_view kCommonKeys[] = {"op", "id", "api", "size", "sizes", "headers"};
 constexpr const char* kOutOfBounds = " is out of range";
 
-// Whether the operation destroys something, and a sender of this key means only a part of that.
-bool would_narrow(std::string_view op, std::string_view key) {
-    const auto is_among = [](std::string_view word, std::initializer_list<std::string_view> words) {
-        return std::ranges::count(words, word) > 0;
-    };
-    const bool names_hosts = is_among(key, {"member", "hosts", "to", "holders"});
-    if (is_among(op, {"queue.purge", "queue.delete", "group.leave"}))
-        return names_hosts ||
-               is_among(key, {"message", "messages", "job_id", "state", "failed", "topic", "topics",
-                              "headers", "since", "after", "limit"});
-    if (op == "queue.cancel") return is_among(key, {"state", "failed", "topic", "topics", "limit"});
-    if (op == "withdraw") return key == "to";
-    return is_among(op, {"leave", "network.leave"}) &&
-           (names_hosts || is_among(key, {"group", "queue"}));
-}
-
 std::string in_quotes(std::string_view text) {
     std::string out;
     append_json_string(out, text.substr(0, 64));
@@ -127,7 +111,7 @@ private:
         return &std::get<T>(request_.values.emplace_back(known->name, empty).second);
     }
     std::string suggest_key() const;
-    void drop_foreign_keys();
+    void refuse_foreign_keys();
     void set_op(std::string_view name);
     void choose_sealed_form();
 
@@ -293,26 +277,27 @@ void RequestBuilder::choose_sealed_form() {
     if (form != operations_.end()) request_.op = &*form;
 }
 
-// The keys of other operations are just a warning, unless they would narrow what is affected.
-void RequestBuilder::drop_foreign_keys() {
-    std::string names;
-    for (const std::string& name : seen_) {
-        if (request_.op->takes(name)) continue;
-        bool is_set = name == "headers" && !std::exchange(request_.headers, {}).empty();
-        std::erase_if(request_.values, [&](const auto& one) {
-            if (one.first != name) return false;
-            is_set =
-                !std::holds_alternative<bool>(one.second) || one.second != find_key(name)->fallback;
-            return true;
-        });
-        if (is_set && would_narrow(request_.op->name, name))
-            wrong(std::string(request_.op->name) + " does not take " + in_quotes(name) +
-                  ", and would affect more than that selects; nothing was done");
-        if (is_set) names.append(names.empty() ? "\"" : ", \"").append(name).append("\"");
+// A key of another operation would be ignored, although its sender counts on it.
+void RequestBuilder::refuse_foreign_keys() {
+    const ApiOperation& op = *request_.op;
+    const auto refuse = [&](std::string_view name) {
+        std::string taken;
+        for (const ApiKey& key : op.handler.keys)
+            if (const std::string quoted = in_quotes(key.name); !taken.ends_with(quoted))
+                taken += (taken.empty() ? "" : ", ") + quoted;
+        wrong(std::string(op.name) + " does not take " + in_quotes(name) +
+              ", so nothing was done; it takes " + (taken.empty() ? "no keys" : taken));
+    };
+    if (!request_.headers.empty() && !op.takes("headers")) refuse("headers");
+    for (const auto& given : request_.values) {
+        const auto is_given = [&](const ApiKey& key) {
+            return key.name == given.first && key.fallback.index() == given.second.index();
+        };
+        if (!op.takes(given.first))
+            refuse(given.first);
+        else if (given.first != "channel" && std::ranges::none_of(op.handler.keys, is_given))
+            wrong(in_quotes(given.first) + " is of the wrong type");
     }
-    if (!names.empty())
-        request_.warning =
-            std::string(request_.op->name) + " does not take, and has ignored: " + names;
 }
 
 std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) {
@@ -328,7 +313,7 @@ std::optional<ApiProblem> RequestBuilder::verdict(bool is_whole) {
     if (!message_.empty()) return ApiProblem{request_.id, code_, message_, false};
     if (!has_op_) return ApiProblem{request_.id, "bad_request", "\"op\" is missing", false};
     if (request_.value_or("sealed", false)) choose_sealed_form();
-    drop_foreign_keys();
+    refuse_foreign_keys();
     if (!message_.empty()) return ApiProblem{request_.id, code_, message_, false};
     return check_api_request(request_);
 }

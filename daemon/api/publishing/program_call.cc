@@ -35,7 +35,6 @@ void ProgramCall::handle_sent(const gossip::MessageId& id, const MeantHost& host
     is_sent_ = true;
     client_.output().end_pending();
     warnings_ = warnings;
-    if (!asked_.key_warning.empty()) warnings_.push_back(asked_.key_warning);
     if (is_short_) return;
     std::string line;
     ApiReply reply(line, asked_.id, true);

@@ -11,7 +11,6 @@ class ProgramCall final : public OneReplyCall {
 public:
     struct Asked {
         std::string id;  // of the request, as JSON
-        std::string key_warning;
         std::string topic;
         Bytes headers;  // encoded
         Bytes payload;

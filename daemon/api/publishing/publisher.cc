@@ -129,7 +129,6 @@ bool Publisher::begin_publish(const ApiRequest& request, Kind kind, std::string 
     publish_->may_wait = may_wait;
     publish_->topic = std::move(topic);
     publish_->kind = kind;
-    publish_->key_warning = request.warning;
     publish_->ids.assign(request.sizes.size(), std::nullopt);
     publish_->unread = request.sizes.size();
     const bool is_reading = request.op->name == "ask" && publish_->topic == api::kLinksTopic &&
@@ -344,8 +343,8 @@ void Publisher::ask_one() {
     --publish.unread;
     auto call = std::make_unique<ProgramCall>(
         node_, client_,
-        ProgramCall::Asked{std::move(publish.id), std::move(publish.key_warning),
-                           std::move(publish.topic), std::move(publish.letter->headers),
+        ProgramCall::Asked{std::move(publish.id), std::move(publish.topic),
+                           std::move(publish.letter->headers),
                            Bytes(payload.begin(), payload.end()), request.is_sealed, program_});
     questions_.for_one().ask(std::move(request), std::move(call));
 }
@@ -478,7 +477,6 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
     const ApiError error = disk_problem.empty() ? publish.error : unsaved_error(disk_problem);
     if (publish.refused > 0 || !disk_problem.empty()) reply.error(error.code, error.message);
     reply.end();
-    if (!publish.key_warning.empty()) add_warning(line, publish.key_warning);
     return line;
 }
 

@@ -64,7 +64,6 @@ struct ApiPublish {
     std::optional<SealedLetter> sealed;      // the payload in hand, once it is sealed
     std::optional<Refusal> seal_refusal;     // or why it cannot be
     std::vector<std::string> warnings;       // about the words of "to"
-    std::string key_warning;                 // ApiRequest::warning
     std::optional<ApiError> refusal;         // of the whole request
     std::optional<OneReplyQuestions::Request> for_one;
     JobPublish job;

@@ -78,14 +78,15 @@ class ShortLines(Case):
         return line
 
     def test_every_end_of_a_request_is_its_one_reply(self):
-        self.ask(1, "ask.sealed", to=[key_of(self.b)], lifetime=5)
+        self.ask(1, "ask.sealed", to=[key_of(self.b)])
         send(self.responder, b"no", op="reply", question=self.question(), failed=True)
         reply, payload = self.reply()
         self.assertEqual((reply["id"], reply["status"], payload), (1, "error", b"no"))
-        self.assertIn("lifetime", reply["warnings"][0])
-        self.ask(2, timeout=0.3)
-        self.assertEqual({key: value for key, value in self.reply()[0].items() if key in ("id", "status")},
-                         {"id": 2, "status": "silent"})
+        self.a.call("network.role", member=self.b.name, name=self.b.name)
+        self.ask(2, timeout=0.3, to=[self.b.name])
+        reply = self.reply()[0]
+        self.assertEqual((reply["id"], reply["status"]), (2, "silent"))
+        self.assertIn(f"@{self.b.name}", reply["warnings"][0])
         send(self.asker, b"", op="ask", id=3, topic="other", one=True)
         self.assertEqual(self.reply()[0]["error"]["code"], "no_responders")
         self.assert_no_more(self.asker)

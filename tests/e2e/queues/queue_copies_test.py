@@ -137,7 +137,7 @@ class Copies(JobsCase):
         for op, keys in (*requests, ("queue.delete", {"state": "failed"}), ("leave", {}), ("network.leave", {}),
                          ("queue.cancel", {"messages": ids, "state": "failed"})):
             self.assertRaisesRegex(Refused, "bad_request.*nothing was done", a.call, op, queue="work", **keys)
-        self.assertEqual(a.call("queue.purge", queue="work", batch=True)["count"], 10)
+        self.assertEqual(a.call("queue.purge", queue="work")["count"], 10)
 
     def test_the_audit_trail_has_the_error_of_a_refused_operation(self):
         a, = self.queue_network("a")

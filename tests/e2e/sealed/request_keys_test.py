@@ -1,4 +1,4 @@
-"""A key of a request is honoured or named in a warning, and "sealed" never sends plain text."""
+"""A key of a request is honoured or refused, and "sealed" never sends plain text."""
 import unittest
 
 from support.api import Refused
@@ -45,7 +45,7 @@ class Keys(SharedNetwork):
                 self.keeper.call(op, payload, sealed=True, **keys)
         self.assertEqual(self.keeper.call("get", keys=["k"])["values"], [])
 
-    def test_every_kind_of_reply_names_a_foreign_key(self):
+    def test_a_key_of_another_operation_is_refused_and_nothing_is_done(self):
         self.connect("db1", "answer", topics=["echo"])
         to = [self.keys["db1"]]
         kept = self.keeper.call("publish", b"", topic="t", lifetime=DAY)["message"]
@@ -61,10 +61,13 @@ class Keys(SharedNetwork):
                                   ("subscribe", None, {"topics": ["t"], "name": "durable"}),
                                   ("subscribe", None, {"topics": ["t"], "group": "workers"})):
             with self.subTest(op, **keys), self.keeper.api() as api:
-                warnings = api.call(op, payload, failed=True, hosts=["db1"], **keys)["warnings"]
-                self.assertEqual(warnings[-1], f'{op} does not take, and has ignored: "failed", "hosts"')
-                self.assertEqual(len(warnings), 2 if "a=b" in keys.get("to", []) or op == "get" else 1)
+                with self.assertRaisesRegex(Refused, f'^bad_request: {op} does not take "failed"'):
+                    api.call(op, payload, failed=False, **keys)
                 self.assertNotIn("warnings", api.call("ping"))
+        self.assertEqual([one["id"] for one in self.keeper.call("kept", topics=["t"])["kept"]], [kept])
+        self.assertEqual(self.keeper.call("get", keys=["other"])["values"], [])
+        with self.assertRaisesRegex(Refused, '^bad_request: publish does not take "queue".*"to_queue"'):
+            self.keeper.call("publish", b"job", topic="t", queue="mail")
 
 
 if __name__ == "__main__":

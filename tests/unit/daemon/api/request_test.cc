@@ -240,23 +240,7 @@ TEST_CASE("a key has one type and one default in all operations") {
         }
 }
 
-// Whether the operation destroys something, and the key would have selected a part of that.
-bool narrows(std::string_view op, std::string_view key) {
-    const std::string hosts = " member hosts to holders ";
-    const std::string jobs =
-        hosts + "message messages job_id state failed topic topics headers since after limit ";
-    std::map<std::string_view, std::string> keys{
-        {"queue.purge", jobs},
-        {"queue.delete", jobs},
-        {"group.leave", jobs},
-        {"queue.cancel", " state failed topic topics limit "},
-        {"withdraw", " to "},
-        {"leave", hosts + "group queue "},
-        {"network.leave", hosts + "group queue "}};
-    return keys[op].find(" " + std::string(key) + " ") != std::string::npos;
-}
-
-TEST_CASE("an operation sees each key that it takes, and any other is a warning or narrows it") {
+TEST_CASE("an operation sees each key that it takes, and refuses any other") {
     std::map<std::string, ApiKey> all;
     for (const ApiOperation& op : api_operations())
         for (const ApiKey& key : op.handler.keys) all.emplace(member_for(key), key);
@@ -269,26 +253,25 @@ TEST_CASE("an operation sees each key that it takes, and any other is a warning 
                 line += member_for(key);
             }
         const ApiRequest bare = good(line + "}");
-        CHECK(bare.warning.empty());
         for (const auto& [member, key] : all) {
             if (line.find(member) != line.npos || (key.name == "sealed" && op.takes("sealed")))
                 continue;
             CAPTURE(op.name, key.name);
-            if (!op.takes(key.name) && narrows(op.name, key.name)) {
-                CHECK(bad(line + member + "}").message.ends_with("nothing was done"));
-                continue;
-            }
-            ApiRequest more = good(line + member + "}");
-            const std::string warning = std::exchange(more.warning, {});
-            CHECK((more != bare) == op.takes(key.name));
-            CHECK(warning.ends_with("\"" + std::string(key.name) + "\"") != op.takes(key.name));
+            const bool is_taken = std::ranges::any_of(
+                op.handler.keys, [&](const ApiKey& own) { return member_for(own) == member; });
+            if (is_taken || key.name == "channel")
+                CHECK(good(line + member + "}") != bare);
+            else
+                CHECK(bad(line + member + "}").code == "bad_request");
         }
     }
 }
 
-TEST_CASE("a foreign flag that has its default gives no warning") {
-    CHECK(good(R"({"op":"ping","wait":true,"batch":false,"limit":null})").warning.empty());
-    CHECK_FALSE(good(R"({"op":"ping","limit":0})").warning.empty());
+TEST_CASE("a key of another operation is refused also with its default, but not as null") {
+    CHECK(bad(R"({"op":"queue.purge","queue":"q","failed":false})").message ==
+          R"(queue.purge does not take "failed", so nothing was done; it takes "queue", "state")");
+    CHECK(bad(R"({"op":"ping","headers":{"a":"b"}})").code == "bad_request");
+    CHECK(good(R"({"op":"ping","limit":null})").values.empty());
 }
 
 TEST_CASE("ids come back as they were sent") {
