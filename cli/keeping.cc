@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <cstdio>
 #include <ctime>
@@ -100,19 +101,49 @@ void list_standing_orders(Visit& visit, const std::string& host, const std::stri
                    printable(order.id) + "\n");
 }
 
+// A list goes under the plural of `key`. The daemon checks all its words before it changes
+// anything.
+void add_one_or_many(Json& request, const std::string& key, const api::Texts& words) {
+    if (words.size() == 1)
+        request[key] = words.front();
+    else
+        request[key + "s"] = words;
+}
+
+// Revoking a mistyped role would succeed, and leave the hosts with the real one.
+void refuse_unknown_role(Visit& visit, const KeepingOptions& options) {
+    const auto rules = visit.ask<api::Rules>();
+    const auto names_role = [&](const auto& entry) {
+        return std::ranges::count(entry.roles, options.role) > 0;
+    };
+    if (!rules.keeper.is_here || std::ranges::any_of(rules.hosts, names_role) ||
+        std::ranges::any_of(rules.topics, names_role) ||
+        std::ranges::any_of(rules.invitations, names_role))
+        return;
+    throw Stop{kExitRefused, "no host has the role " + printable(options.role) +
+                                 ", so nothing was revoked; `hearsay network rules` shows the "
+                                 "roles. To revoke it anyway, add --yes"};
+}
+
 void set_role(const Globals& globals, const KeepingOptions& options) {
     Visit visit(globals);
-    for (const std::string& host : options.hosts) {
-        const Json request{{"name", options.role}, {"member", host}, {"on", !options.is_removed}};
-        const Json reply = visit.ask("network.role", request);
-        if (!options.is_removed) list_standing_orders(visit, host, reply.at("member"));
-    }
+    if (options.is_removed && !options.is_sure) refuse_unknown_role(visit, options);
+    Json request{{"name", options.role}, {"on", !options.is_removed}};
+    add_one_or_many(request, "member", options.hosts);
+    const Json reply = visit.ask("network.role", request);
+    if (options.is_removed) return;
+    const Json keys =
+        reply.contains("members") ? reply.at("members") : Json::array({reply.at("member")});
+    for (std::size_t i = 0; i < keys.size(); ++i)
+        list_standing_orders(visit, options.hosts.at(i), keys[i]);
 }
 
 void allow(const Globals& globals, const KeepingOptions& options) {
     if (options.is_for_everyone != options.roles.empty())
         throw Stop{kExitUsage, "give one or more roles that may publish there, or --everyone"};
-    Visit(globals).ask("network.allow", {{"topic", options.topic}, {"roles", options.roles}});
+    Json request{{"topic", options.topic}, {"roles", options.roles}};
+    if (options.is_sure) request["sure"] = true;
+    Visit(globals).ask("network.allow", request);
 }
 
 // The new limits come first, so that the role is never free in between.
@@ -126,8 +157,11 @@ void restrict_role(const Globals& globals, const KeepingOptions& options) {
         if (topic.empty()) throw Stop{kExitUsage, "a topic is empty"};
         wanted.insert(config::acl_subject({options.role, topic}));
     }
-    for (const std::string& subject : wanted)
-        visit.ask("network.allow", {{"topic", subject}, {"roles", Json::array({options.role})}});
+    if (!wanted.empty()) {
+        Json request{{"roles", Json::array({options.role})}};
+        add_one_or_many(request, "topic", api::Texts(wanted.begin(), wanted.end()));
+        visit.ask("network.allow", request);
+    }
     bool was_restricted = false;
     for (const api::TopicRule& rule : visit.ask<api::Rules>().topics) {
         const auto limit = config::role_limit_in(rule.topic);
@@ -286,6 +320,8 @@ void add_keeping(CLI::App& network, Globals& globals) {
         ->required();
     role.app.add_flag("--remove", role.options.is_removed,
                       "Revoke the role instead of granting it");
+    role.app.add_flag("--yes", role.options.is_sure,
+                      "Confirm that a role is revoked although no host is known to have it");
 
     const KeepingVerb rule =
         add_verb(network, globals, "allow", "Restrict publishing on a topic to roles (ACL)", allow);
@@ -296,6 +332,8 @@ void add_keeping(CLI::App& network, Globals& globals) {
     rule.app.add_option("ROLE", rule.options.roles, "Roles whose hosts may publish on the topic");
     rule.app.add_flag("--everyone", rule.options.is_for_everyone,
                       "Remove the topic's ACL, so that every host may publish on it");
+    rule.app.add_flag("--yes", rule.options.is_sure,
+                      "Confirm that the topic's ACL is replaced by one that no host meets");
 
     const KeepingVerb limit = add_verb(network, globals, "restrict",
                                        "Let a role publish only on some topics", restrict_role);

@@ -68,11 +68,30 @@ std::vector<std::string> own_kept_ids(Visit& visit, const KeptOptions& options) 
     return ids;
 }
 
-// One that is refused keeps no other from being withdrawn.
+// A single id needs no such check, since the daemon's refusal of it changes nothing.
+void refuse_unknown_ids(Visit& visit, const std::vector<std::string>& ids) {
+    std::vector<std::string> unknown;
+    std::string known;
+    for (const std::string& id : ids) {
+        if (visit.ask<api::Kept>({{"message", id}}).messages.size() == 1)
+            known += " " + shell_word(id);
+        else
+            unknown.push_back(id);
+    }
+    if (unknown.empty()) return;
+    throw Stop{kExitRefused,
+               "nothing was withdrawn, because no single durable message has the id " +
+                   all_of(unknown) +
+                   (known.empty() ? "; see `hearsay kept`"
+                                  : "; to withdraw the others: hearsay withdraw" + known)};
+}
+
+// One that is refused, as for want of a right, keeps no other from being withdrawn.
 void withdraw(const Globals& globals, const KeptOptions& options) {
     if (options.ids.empty() && options.topics.empty())
         throw Stop{kExitUsage, "give the ID that `hearsay kept` shows, or --topic TOPIC"};
     Visit visit(globals);
+    if (options.ids.size() > 1) refuse_unknown_ids(visit, options.ids);
     const auto ids = options.ids.empty() ? own_kept_ids(visit, options) : options.ids;
     std::vector<std::string> withdrawn;
     for (const std::string& id : ids) {

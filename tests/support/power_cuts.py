@@ -206,7 +206,7 @@ class PowerCuts(HandlersCase):
                      lambda: next((one["value"] for one in a.call("get", keys=["k"])["values"]), None)),
             Register(lambda value: a.call("tags.set", tags=[f"k={value}"], persist=True),
                      lambda: a.call("tags")["tags"].get("k")),
-            Register(lambda value: a.call("network.allow", topic="closed", roles=[value]),
+            Register(lambda value: a.call("network.allow", topic="closed", roles=[value], sure=True),
                      lambda: next((rule["roles"][0] for rule in a.call("network.rules")["topics"]), None))]
 
     def tearDown(self):

@@ -1,6 +1,7 @@
 #include "daemon/api/answers/keeping.h"
 
 #include <algorithm>
+#include <set>
 
 #include "api/rules.h"
 #include "config/text/hint.h"
@@ -10,6 +11,7 @@
 #include "daemon/messaging/hosts/known_hosts.h"
 #include "daemon/messaging/hosts/members.h"
 #include "daemon/node/findings.h"
+#include "wire/signed_bytes.h"
 
 namespace hearsay::host {
 namespace {
@@ -96,6 +98,41 @@ api::Rules rules_of(const KeepingSnapshot& keeping) {
     return rules;
 }
 
+// The words of a request that gives either one or a list. None: it has both, or neither.
+api::Texts one_or_many(const std::optional<std::string>& one,
+                       const std::optional<api::Texts>& many) {
+    if (one.has_value() == many.has_value()) return {};
+    return one ? api::Texts{*one} : *many;
+}
+
+// Returns why the ACLs of `topics` must not all be set to the roles of `keys`.
+std::optional<ApiError> check_acls(const KeepingSnapshot& keeping, const api::Texts& topics,
+                                   const AllowRequest& keys) {
+    api::Texts roles = keys.roles;
+    if (const auto problem = gossip::put_in_order(roles)) return error_of(*problem);
+    if (!std::ranges::all_of(topics, wire::is_valid_topic)) return error_of(refusals::kBadTopic);
+    if (roles.empty()) return std::nullopt;
+    const bool is_met = std::ranges::any_of(keeping.hosts, [&](const KeepingSnapshot::Host& host) {
+        return host.standing == gossip::Standing::in &&
+               std::ranges::find_first_of(host.roles, roles) != host.roles.end();
+    });
+    std::set<std::string> added(topics.begin(), topics.end());
+    for (const KeepingSnapshot::Rule& rule : keeping.rules) {
+        const bool is_replaced = added.erase(rule.pattern) > 0 && rule.roles != roles;
+        if (!is_replaced || is_met || keys.sure) continue;
+        std::string typed;
+        for (const std::string& role : roles) typed += " " + role;
+        return ApiError{"unmet_acl",
+                        "no admitted host has a role of the new ACL, so none could publish on " +
+                            rule.pattern + " any more; `hearsay network rules` shows the roles. " +
+                            "To replace the ACL anyway: " + config::hint::sudo() +
+                            "hearsay network allow '" + rule.pattern + "'" + typed + " --yes"};
+    }
+    if (!added.empty() && keeping.rules.size() + added.size() > gossip::kRulesMax)
+        return error_of(refusals::kTooManyRules);
+    return std::nullopt;
+}
+
 // A call that names hosts as the keeper knows them.
 class Answer : private ApiCall {
 public:
@@ -104,19 +141,15 @@ public:
     void rules(const RulesRequest& keys);
     void ban(const BanRequest& keys) {
         if (const auto host = host_named(keys.member, KnownHosts::Use::ban))
-            decide(gossip::BanHost{*host, keys.sure});
+            decide({gossip::BanHost{*host, keys.sure}});
     }
     void accept(const AcceptRequest& keys) {
         if (keys.name) return accept_unseen(keys);
         if (const auto host = host_named(keys.member, KnownHosts::Use::accept))
-            decide(gossip::AcceptHost{*host});
+            decide({gossip::AcceptHost{*host}});
     }
-    void role(const RoleRequest& keys) {
-        const auto use = keys.on ? KnownHosts::Use::grant : KnownHosts::Use::revoke;
-        if (const auto host = host_named(keys.member, use, keys.name))
-            decide(gossip::SetRole{*host, keys.name, keys.on});
-    }
-    void allow(const AllowRequest& keys) { decide(gossip::LimitTopics{keys.topic, keys.roles}); }
+    void role(const RoleRequest& keys);
+    void allow(const AllowRequest& keys);
     void invite(const InviteRequest& keys) {
         token(target_.invite({keys.roles.value_or(std::vector<std::string>()), keys.lifetime,
                               keys.passing, caller.user()}));
@@ -147,27 +180,69 @@ private:
         if (error) return refuse(*error);
         ok([&](JsonWriter& json) {
             if (subject_) json.key("member").text(crypto::to_text(*subject_));
+            if (!subjects_.empty()) write_texts(json, "members", subjects_);
             write_warnings(json, warnings_);
         });
     }
-    void decide(const gossip::Order& order);
+    // The orders are of one kind, and there is at least one.
+    void decide(const std::vector<gossip::Order>& orders);
     void accept_unseen(const AcceptRequest& keys);
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
         if (!token) return refuse(token.error());
         ok([&](JsonWriter& json) { json.key("token").text(*token); });
     }
-    std::optional<crypto::NodeId> host_named(const std::string& word, KnownHosts::Use use,
-                                             const std::string& role = "");
+    std::optional<crypto::NodeId> host_named(const std::string& word, KnownHosts::Use use);
+    // Null: the request has been refused.
+    const KnownHosts::Host* find_host(const KnownHosts& known, const std::string& word,
+                                      KnownHosts::Use use, const std::string& role = "");
     std::optional<crypto::NodeId> keeper_named(const std::string& text) const;
 
     NodeCommands& target_;
     std::optional<crypto::NodeId> subject_;
+    api::Texts subjects_;  // the keys, in place of `subject_`, if the request has a list of hosts
     std::vector<std::string> warnings_;
 };
 
-void Answer::decide(const gossip::Order& order) {
-    const auto error = target_.decide(order, caller.user());
+// Every host is checked before the first one is changed.
+void Answer::role(const RoleRequest& keys) {
+    const api::Texts words = one_or_many(keys.member, keys.members);
+    if (words.empty())
+        return refuse({"bad_request", R"(network.role needs either "member" or "members")"});
+    const KnownHosts known(target_);
+    const auto use = keys.on ? KnownHosts::Use::grant : KnownHosts::Use::revoke;
+    std::vector<gossip::Order> orders;
+    for (const std::string& word : words) {
+        const KnownHosts::Host* const host = find_host(known, word, use, keys.name);
+        if (host == nullptr) return;
+        api::Texts roles = keys.on ? host->roles : api::Texts();
+        roles.push_back(keys.name);
+        if (const auto problem = gossip::put_in_order(roles)) return refuse(*problem);
+        orders.emplace_back(gossip::SetRole{host->member.id, keys.name, keys.on});
+        if (keys.member) subject_ = host->member.id;
+        if (keys.members) subjects_.push_back(crypto::to_text(host->member.id));
+    }
+    decide(orders);
+}
+
+void Answer::allow(const AllowRequest& keys) {
+    const api::Texts topics = one_or_many(keys.topic, keys.topics);
+    if (topics.empty())
+        return refuse({"bad_request", R"(network.allow needs either "topic" or "topics")"});
+    // Without the admin key, the refusal says where to run the command instead.
+    if (const KeepingSnapshot keeping = target_.keeping(); keeping.is_keeper)
+        if (const auto error = check_acls(keeping, topics, keys)) return refuse(*error);
+    std::vector<gossip::Order> orders;
+    for (const std::string& topic : topics)
+        orders.emplace_back(gossip::LimitTopics{topic, keys.roles});
+    decide(orders);
+}
+
+void Answer::decide(const std::vector<gossip::Order>& orders) {
+    std::optional<Refusal> error;
+    for (auto next = orders.begin(); next != orders.end() && !error; ++next)
+        error = target_.decide(*next, caller.user());
+    const gossip::Order& order = orders.front();
     const bool is_ban = std::holds_alternative<gossip::BanHost>(order);
     const bool may_bar = is_ban || std::holds_alternative<gossip::SetRole>(order) ||
                          std::holds_alternative<gossip::LimitTopics>(order);
@@ -199,7 +274,7 @@ void Answer::accept_unseen(const AcceptRequest& keys) {
         return refuse({"bad_request", R"(with "name", "member" is the whole key of a host)"});
     if (!keys.name->empty() && !config::is_valid_node_name(*keys.name))
         return refuse({"bad_name", "the name of a host has 1 to 63 letters, digits and . _ -"});
-    decide(gossip::AcceptHost{*subject_, keys.name});
+    decide({gossip::AcceptHost{*subject_, keys.name}});
 }
 
 // With the names of the hosts that it speaks of.
@@ -219,20 +294,29 @@ void Answer::refuse(Refusal error) {
     refuse(refusal);
 }
 
-std::optional<crypto::NodeId> Answer::host_named(const std::string& word, KnownHosts::Use use,
-                                                 const std::string& role) {
+std::optional<crypto::NodeId> Answer::host_named(const std::string& word, KnownHosts::Use use) {
+    const KnownHosts known(target_);
+    if (const KnownHosts::Host* const host = find_host(known, word, use))
+        subject_ = host->member.id;
+    return subject_;
+}
+
+const KnownHosts::Host* Answer::find_host(const KnownHosts& known, const std::string& word,
+                                          KnownHosts::Use use, const std::string& role) {
     if (!target_.status().network) {
         refuse(refusals::kNoNetwork);
-        return std::nullopt;
+        return nullptr;
     }
-    const KnownHosts known(target_);
     const auto [host, error] = known.find(word, use, warnings_, role);
-    if (host == nullptr) {
-        refuse(error.value_or(no_such_member()));
-        return std::nullopt;
+    if (host != nullptr) {
+        audit.add("host", host->member.name).add("key", crypto::to_text(host->member.id));
+        return host;
     }
-    audit.add("host", host->member.name).add("key", crypto::to_text(host->member.id));
-    return subject_ = host->member.id;
+    ApiError refusal = error.value_or(no_such_member());
+    if (request.find<api::Texts>("members") != nullptr)
+        refusal.message = "no host was changed, because of " + word + ": " + refusal.message;
+    refuse(refusal);
+    return nullptr;
 }
 
 // A whole key, or the beginning of one that neighbours claim.
@@ -249,7 +333,7 @@ void Answer::secret(const StepRequest& keys) {
     const std::pair<std::string_view, Step> steps[] = {
         {"offer", Step::offer}, {"use", Step::use}, {"retire", Step::retire}};
     for (const auto& [name, step] : steps)
-        if (name == keys.step) return decide(gossip::ChangeSecret{step});
+        if (name == keys.step) return decide({gossip::ChangeSecret{step}});
     refuse({"bad_request", "\"step\" is \"offer\", \"use\" or \"retire\""});
 }
 

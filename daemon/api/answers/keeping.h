@@ -16,13 +16,16 @@ struct AcceptRequest : TypedRequest {
     Text name = text("name");
 };
 struct RoleRequest : TypedRequest {
-    std::string member = needed_text("member");
+    Text member = text("member");
+    List members = list("members");
     std::string name = needed_text("name");
     bool on = flag("on", true);
 };
 struct AllowRequest : TypedRequest {
-    std::string topic = needed_text("topic");
+    Text topic = text("topic");
+    List topics = list("topics");
     Texts roles = needed_list("roles");
+    bool sure = flag("sure");
 };
 struct InviteRequest : TypedRequest {
     List roles = list("roles");

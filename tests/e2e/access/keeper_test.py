@@ -85,6 +85,49 @@ class Keeper(Case):
             self.assertNotIn(text, b.command("network", "rules").stdout.replace("kept by  alpha", "")
                              .replace("alpha  ", ""))
 
+    def test_a_role_changes_on_all_of_its_hosts_or_on_none(self):
+        a, _, _ = self.network_of("alpha", "app1", "app2")
+
+        def holders():
+            return sorted(host["name"] for host in self.rules(a)["hosts"] if "shop" in host["roles"])
+
+        def assert_refused(line, text):
+            before, done = holders(), a.command("network", "role", *line.split())
+            self.assertEqual((done.returncode, text in done.stderr, holders()), (1, True, before), done.stderr)
+
+        for number in range(8):
+            a.call("network.role", member="alpha", name=f"role{number}")
+        assert_refused("shop app1 app9 app2", "because of app9")
+        assert_refused("shop app1 alpha", "at most 8 roles")
+        self.run_ok(a, "network", "role", "shop", "app1", "app2")
+        self.assertEqual(holders(), ["app1", "app2"])
+        assert_refused("shop app1 app9 app2 --remove", "because of app9")
+        assert_refused("shpo app1 --remove", "no host has the role shpo")
+        self.run_ok(a, "network", "role", "shop", "app1", "app2", "--remove")
+        self.assertEqual(holders(), [])
+        self.run_ok(a, "network", "role", "shop", "app1", "--remove", "--yes")
+
+    def test_an_acl_is_replaced_by_one_that_no_host_meets_only_if_that_is_confirmed(self):
+        a, _ = self.network_of("alpha", "beta")
+
+        def acls():
+            return {rule["topic"]: rule["roles"] for rule in self.rules(a)["topics"]}
+
+        self.run_ok(a, "network", "role", "shop", "alpha")
+        self.run_ok(a, "network", "role", "till", "beta")
+        self.run_ok(a, "network", "ban", "beta")
+        self.run_ok(a, "network", "allow", "pay/*", "shop")
+        for role in ("shpo", "till"):
+            done = a.command("network", "allow", "pay/*", role)
+            self.assertIn(f"hearsay network allow 'pay/*' {role} --yes", done.stderr)
+            self.assertEqual((done.returncode, acls()), (1, {"pay/*": ["shop"]}))
+        done = a.command("network", "restrict", "shop", "a/*", "z" * 255)
+        self.assertEqual((done.returncode, acls()), (1, {"pay/*": ["shop"]}))
+        self.run_ok(a, "network", "allow", "pay/*", "next", "shop")
+        self.run_ok(a, "network", "allow", "pay/*", "next", "--yes")
+        self.run_ok(a, "network", "allow", "pay/*", "next")  # no change
+        self.assertEqual(acls(), {"pay/*": ["next"]})
+
     def test_a_name_means_the_host_about_which_there_is_something_to_decide(self):
         a, b = self.network_of("alpha", "beta")
         old = a.call("network.token")["token"]

@@ -91,6 +91,8 @@ class Share(SharingCase):
         self.assert_refused(alpha.run("share", one, "--to", "nobody"), "no host and no role is called nobody")
         eventually(lambda: len(alpha.parts()) == 2, "the draft to go")
         self.assert_refused(alpha.run("share", one, "--to", "role=none"), "no host matches role=none")
+        self.assert_refused(beta.run("files", "--remove", "site.conf", "stie.conf"), 'no file "stie.conf" is here')
+        self.assert_has(beta, one, "site.conf")
 
     def test_who_takes_no_files_is_named_and_gets_them_when_that_is_mended(self):
         alpha, *others = self.hosts(alpha={}, off=None, shy={"senders": None}, strict={"senders": ["ops", "alpha"]},
