@@ -51,7 +51,7 @@ struct Selection {
     Texts unmatched;
     std::vector<ReplacedHost> replaced;
     Texts warnings = {};
-    // About an exception that matches nobody and looks mistyped. What changes hosts refuses then.
+    // Names the words that match no host, if the daemon would refuse a message for that reason.
     std::string mistake = {};
     std::string json = {};
 
@@ -85,7 +85,7 @@ struct Recipients {
 
     Texts warnings = {};
     std::vector<Recipient> hosts;
-    std::string mistake = {};  // as of a Selection
+    std::string mistake = {};  // a daemon of 0.6.0 reports a mistyped exception here
 
     static void fields(auto& field, auto& self) {
         field.sparse("warnings", self.warnings);

@@ -1,5 +1,7 @@
+#include <algorithm>
 #include <cstdio>
 #include <optional>
+#include <set>
 #include <sstream>
 
 #include "api/json/reader.h"
@@ -115,10 +117,10 @@ void wait_for_answer(Client& client) try { wait_for_daemon(client, -1); } catch 
     if (!os::has_detached()) throw;  // else the output that has gone is no longer needed
 }
 
-// Until all are accounted for. Returns how many have answered well.
-std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& options,
-                    std::size_t host_count, Others& others) {
-    std::size_t answered = 0;
+// Until all are accounted for. Returns the keys of the hosts that have answered well.
+std::set<std::string> collect(Visit& visit, const Globals& globals, const AskOptions& options,
+                              std::size_t host_count, Others& others) {
+    std::set<std::string> answered;
     while (true) {
         const auto item = visit.use([&](Client& client) {
             auto ready = client.next(0);
@@ -129,7 +131,7 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
         });
         if (!item) continue;
         if (item->kind == HEARSAY_ANSWER) {
-            answered += std::string_view(item->event) == "ok" ? 1 : 0;
+            if (std::string_view(item->event) == "ok") answered.insert(item->publisher);
             show_answer(*item, visit.client().is_retryable(), globals, options, others);
         }
         if (item->kind != HEARSAY_ASKED) continue;
@@ -147,6 +149,23 @@ std::size_t collect(Visit& visit, const Globals& globals, const AskOptions& opti
     }
 }
 
+// A tag, a role or a wildcard may cover hosts that have no responder, or have left. A host that is
+// given by its name, key or address, or in a range, must answer.
+void require_named_hosts(Visit& visit, const AskOptions& options,
+                         const std::set<std::string>& answered) {
+    const auto narrows = [](const std::string& word) { return word[0] == '&' || word[0] == '!'; };
+    std::vector<std::string> words = options.to;
+    std::erase_if(words, [&](const std::string& word) {
+        return !narrows(word) && word.find_first_of("=@*?") != word.npos;
+    });
+    if (std::ranges::all_of(words, narrows)) return;
+    std::vector<std::string> missing;
+    for (const api::SelectedHost& host : select_hosts(visit, words).hosts)
+        if (!answered.contains(host.id)) missing.push_back(host.label);
+    if (!missing.empty())
+        throw Stop{kExitRefused, "asked by name, and gave no reply: " + some_of(missing)};
+}
+
 Stop nobody_answers(const std::string& topic) {
     return {kExitRefused, "nobody answers " + printable(topic) +
                               "; to start a responder, run on any host: hearsay answer " +
@@ -156,7 +175,7 @@ Stop nobody_answers(const std::string& topic) {
 void ask(const Globals& globals, const AskOptions& options) {
     const std::uint32_t timeout_ms = patience_ms(options);
     check_recipients(options.is_sealed, options.to);
-    warn_of_host_as_payload(globals, options.question, options.to);
+    refuse_host_as_operand(globals, options.topic, options.question, options.to);
     if (options.is_dry_run) {
         Visit visit(globals);
         return print_selection(
@@ -175,13 +194,13 @@ void ask(const Globals& globals, const AskOptions& options) {
     }
     try {
         if (options.is_for_one)
-            client.ask_one(topic, question, options.to, timeout_ms,
+            client.ask_one(topic, question, HostSelection::or_all(options.to), timeout_ms,
                            (options.may_retry ? HEARSAY_ASK_RETRY : 0) |
                                (options.is_sealed ? HEARSAY_ASK_SEALED : 0));
         else if (options.is_sealed)
             client.ask_sealed(topic, question, options.to, timeout_ms);
         else
-            client.ask(topic, question, options.to, timeout_ms);
+            client.ask(topic, question, HostSelection::or_all(options.to), timeout_ms);
     } catch (const Error& error) {
         // With a selection the daemon's words say more.
         if (error.name() == "no_responders" && options.to.empty()) throw nobody_answers(topic);
@@ -189,19 +208,21 @@ void ask(const Globals& globals, const AskOptions& options) {
     }
     const std::size_t host_count = client.reached();
     Others others;
-    const std::size_t answered = collect(visit, globals, options, host_count, others);
+    const std::set<std::string> answered = collect(visit, globals, options, host_count, others);
     if (!others.away.empty())
         tell_hosts("offline, so not asked:", all_of(others.away) + "; to remove a retired host: " +
                                                  config::hint::sudo() + "hearsay forget HOST");
     tell_hosts("failed or left before replying:", all_of(others.gone));
     tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
     const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();
-    if (answered == 0 && is_complete) {
+    if (answered.empty() && is_complete) {
         if (host_count == 0) throw Stop{kExitRefused, "no live host matches " + all_of(options.to)};
         throw nobody_answers(topic);
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
     if (!is_complete || others.has_failed_away) throw Stop{kExitRefused, ""};
+    if (!options.is_for_one && !(others.without.empty() && others.away.empty()))
+        require_named_hosts(visit, options, answered);
 }
 
 }  // namespace

@@ -98,6 +98,7 @@ api::Clients ask_for_clients(const Globals& globals, const ClientsOptions& optio
 }
 
 void list_clients(const Globals& globals, const ClientsOptions& options) {
+    if (options.topic) refuse_host_as_operand(globals, *options.topic, std::nullopt, options.to);
     api::Clients reply = ask_for_clients(globals, options);
     if (options.only_problems) {
         for (api::HostClients& host : reply.hosts) {

@@ -84,11 +84,15 @@ std::string auto_leaves_text(const MemberList& listing) {
                : "Too slow for all messages, so receiving only subscribed topics: " + names + "\n";
 }
 
-MemberList selected_members(Visit& visit, const std::vector<std::string>& words) {
+// `is_watched`: a host may yet come that matches a word, so such a word is only a warning.
+MemberList selected_members(Visit& visit, const std::vector<std::string>& words,
+                            bool is_watched = false) {
     auto reply = visit.ask<api::Members>();
     MemberList all{std::move(reply.members), {}, reply.is_complete};
     if (words.empty()) return all;
     const api::Selection selection = select_hosts(visit, words);
+    if (!is_watched) refuse_mistake(selection.mistake);
+    if (!selection.mistake.empty()) warn_once(selection.mistake);
     std::map<std::string_view, const api::Member*> members;
     for (const api::Member& member : all.members) members[member.id] = &member;
     MemberList selected{{}, {}, all.is_complete};
@@ -98,8 +102,6 @@ MemberList selected_members(Visit& visit, const std::vector<std::string>& words)
         else
             selected.remembered.push_back(host);
     }
-    if (selection.hosts.empty() && words.size() == 1)
-        for (const std::string& word : selection.unmatched) warn_once("no host matches " + word);
     return selected;
 }
 
@@ -144,7 +146,7 @@ void watch_members(const Globals& globals, const std::vector<std::string>& words
     Screen screen;
     visit.use([](Client& client) { client.events(); });
     while (true) {
-        const MemberList listing = selected_members(visit, words);
+        const MemberList listing = selected_members(visit, words, true);
         screen.show(members_text(listing, globals.paint) + auto_leaves_text(listing));
         if (std::ferror(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
         visit.use([](Client& client) {

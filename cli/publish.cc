@@ -142,13 +142,14 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
 // Returns the id of the message.
 std::string publish_alone(Client& client, const PublishOptions& options, const std::string& topic,
                           std::string_view payload) {
+    const HostSelection hosts = HostSelection::or_all(options.to);
     if (options.job_key)
         return client.enqueue_keyed(options.queue, topic, *options.job_key, payload,
-                                    job_options(options), options.to);
+                                    job_options(options), hosts);
     if (options.queue)
-        return client.enqueue(*options.queue, topic, payload, job_options(options), options.to);
+        return client.enqueue(*options.queue, topic, payload, job_options(options), hosts);
     if (options.needs_queue())
-        return client.publish_job(topic, payload, job_options(options), options.to);
+        return client.publish_job(topic, payload, job_options(options), hosts);
     if (options.to.empty()) return client.publish(topic, payload, publish_options(options));
     return options.is_sealed
                ? client.publish_sealed(options.to, topic, payload, publish_options(options))
@@ -399,7 +400,7 @@ void add_publish(CLI::App& app, Globals& globals) {
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
         job_options(chosen);  // says what is wrong with them before the daemon is needed
         check_recipients(chosen.is_sealed, chosen.to);
-        warn_of_host_as_payload(globals, chosen.payload, chosen.to);
+        refuse_host_as_operand(globals, chosen.topic, chosen.payload, chosen.to);
         if (chosen.is_dry_run) return print_audience(globals, chosen);
         chosen.is_lines ? publish_lines(globals, chosen) : publish_one(globals, chosen);
     });

@@ -60,6 +60,8 @@ hearsay_code send_to(hearsay_client* handle, std::string request, const char* co
         if (!selection)
             return handle->fail(HEARSAY_BAD_ARGUMENT, hearsay::client::kSelectionLimits);
         request += "," + *selection;
+    } else if (to != nullptr) {
+        return handle->fail(HEARSAY_BAD_ARGUMENT, hearsay::client::kEmptySelection);
     }
     if (payload == nullptr && size > 0)
         return handle->fail(HEARSAY_BAD_ARGUMENT, "a payload is needed");

@@ -160,7 +160,7 @@ typedef struct hearsay_job_options {
     uint32_t delay_ms;               /* before a worker gets it; at most 30 days */
     uint32_t copies;                 /* disks that must have it: 1 or 2; 0: one */
     const char* job_id;    /* 1 to 200 bytes; a second job with it in 24 hours is dropped */
-    const char* const* to; /* as of hearsay_publish_to(), if `to_count` is not 0 */
+    const char* const* to; /* as of hearsay_publish_to(); NULL: all hosts */
     size_t to_count;
     int sealed; /* as hearsay_publish_sealed() */
 } hearsay_job_options;
@@ -203,7 +203,11 @@ const char* hearsay_slowed(const hearsay_client* handle);
 /* To some hosts only: the `count` words of `to`, at most 4,096 and 60 KiB together, are tags
  * ("app=web"), hosts (a name, a label, a key or how one begins), patterns ("web*", "web[01-20]")
  * and roles that the keeper gave ("ops", or "@ops" where a host has that name). A host that matches
- * one of them gets the message, if it also matches every "&WORD" and no "!WORD". */
+ * one of them gets the message, if it also matches every "&WORD" and no "!WORD".
+ *
+ * A word that matches no known host is refused with "no_such_member". Only a durable message may
+ * wait for a tag or a role, and only a "!WORD" that is given twice may leave out no host. Where a
+ * function can be for all hosts, `to` is NULL for that: an array with a count of 0 is refused. */
 hearsay_code hearsay_publish_to(hearsay_client* handle, const char* const* to, size_t count,
                                 const char* topic, const void* payload, size_t size,
                                 const hearsay_publish_options* options, char* message_id);
@@ -243,7 +247,7 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id);
 
 /* ---- asking hosts, and answering -------------------------------------------------------- */
 
-/* Puts a question to all hosts, or with `count` not 0 to those of `to`, as of hearsay_publish_to().
+/* Puts a question to the hosts of `to`, as of hearsay_publish_to(), or to all if `to` is NULL.
  * What they say comes from hearsay_next(): a HEARSAY_ANSWER of each host, as it comes, then
  * HEARSAY_ASKED. A handle may have 16,384 open questions.
  *
@@ -342,7 +346,7 @@ int hearsay_is_out_of_order(const hearsay_client* handle);
 /* ---- a command on many hosts ------------------------------------------------------------ */
 
 typedef struct hearsay_run_options {
-    const char* const* to; /* as of hearsay_publish_to(); without any, all hosts */
+    const char* const* to; /* as of hearsay_publish_to(); NULL: all hosts */
     size_t to_count;
     uint32_t timeout_ms; /* then it is ended; 0: what each host allows */
     uint32_t later_ms;   /* 1 hour to 30 days: hosts that are off run it when back; 0: no */

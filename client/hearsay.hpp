@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <initializer_list>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -25,6 +26,26 @@ public:
 private:
     hearsay_code code_;
     std::string name_;
+};
+
+// The hosts that a call is for, as words of hearsay_publish_to(). `{}` selects all hosts. An empty
+// vector throws, since a list that has turned out empty must not select every host.
+class HostSelection {
+public:
+    HostSelection() = default;
+    HostSelection(std::initializer_list<std::string> words) : words_(words) {}
+    HostSelection(std::vector<std::string> words) : words_(std::move(words)) {
+        if (words_.empty())
+            throw Error(HEARSAY_BAD_ARGUMENT, "`to` is empty; write {} for all hosts", "");
+    }
+    // For a list that is meant to select all hosts when it is empty.
+    static HostSelection or_all(const std::vector<std::string>& words) {
+        return words.empty() ? HostSelection() : HostSelection(words);
+    }
+    const std::vector<std::string>& words() const { return words_; }
+
+private:
+    std::vector<std::string> words_;
 };
 
 class Client {
@@ -81,9 +102,8 @@ public:
     }
     // Both set `options.size`: see hearsay_publish_job(), and publish_many() for the second.
     std::string publish_job(const std::string& topic, std::string_view payload,
-                            hearsay_job_options options = {},
-                            const std::vector<std::string>& to = {}) {
-        return store_job(nullptr, topic, payload, options, to);
+                            hearsay_job_options options = {}, const HostSelection& to = {}) {
+        return store_job(nullptr, topic, payload, options, to.words());
     }
     std::size_t publish_jobs(const std::string& topic, const std::vector<std::string>& payloads,
                              hearsay_job_options options = {}) {
@@ -93,8 +113,8 @@ public:
     // The same two into a named queue: see hearsay_enqueue().
     std::string enqueue(const std::string& queue, const std::string& topic,
                         std::string_view payload, const hearsay_job_options& options = {},
-                        const std::vector<std::string>& to = {}) {
-        return store_job(queue.c_str(), topic, payload, options, to);
+                        const HostSelection& to = {}) {
+        return store_job(queue.c_str(), topic, payload, options, to.words());
     }
     std::size_t enqueue_many(const std::string& queue, const std::string& topic,
                              const std::vector<std::string>& payloads,
@@ -109,8 +129,8 @@ public:
     std::string enqueue_keyed(const std::optional<std::string>& queue, const std::string& topic,
                               const std::string& job_key, std::string_view payload,
                               const hearsay_job_options& options = {},
-                              const std::vector<std::string>& to = {}) {
-        return store_job(queue ? queue->c_str() : nullptr, topic, payload, options, to,
+                              const HostSelection& to = {}) {
+        return store_job(queue ? queue->c_str() : nullptr, topic, payload, options, to.words(),
                          job_key.c_str());
     }
     std::size_t enqueue_keyed_many(const std::optional<std::string>& queue,
@@ -176,8 +196,8 @@ public:
     //         if (item->kind == HEARSAY_ANSWER) std::cout << item->label << ' ' << item->event;
     //     }
     std::string ask(const std::string& topic, std::string_view payload = {},
-                    const std::vector<std::string>& to = {}, std::uint32_t timeout_ms = 0) {
-        const std::vector<const char*> words = views_of(to);
+                    const HostSelection& to = {}, std::uint32_t timeout_ms = 0) {
+        const std::vector<const char*> words = views_of(to.words());
         char id[HEARSAY_MESSAGE_ID_SIZE] = "";
         check(hearsay_ask(get(), words.data(), words.size(), topic.c_str(), payload.data(),
                           payload.size(), timeout_ms, id));
@@ -185,9 +205,9 @@ public:
     }
     // For one responder of many: see hearsay_ask_one().
     std::string ask_one(const std::string& topic, std::string_view payload = {},
-                        const std::vector<std::string>& to = {}, std::uint32_t timeout_ms = 0,
+                        const HostSelection& to = {}, std::uint32_t timeout_ms = 0,
                         unsigned flags = 0) {
-        const std::vector<const char*> words = views_of(to);
+        const std::vector<const char*> words = views_of(to.words());
         char id[HEARSAY_MESSAGE_ID_SIZE] = "";
         check(hearsay_ask_one(get(), words.data(), words.size(), topic.c_str(), payload.data(),
                               payload.size(), timeout_ms, flags, id));
@@ -247,21 +267,21 @@ public:
     std::string user() const { return hearsay_user(handle_.get()); }
 
     // A command on all hosts, or on those of `to`; returns the id of the run. See hearsay_run().
-    std::string run(const std::vector<std::string>& command,
-                    const std::vector<std::string>& to = {}, hearsay_run_options options = {}) {
-        return run_with(hearsay_run, command, to, options);
+    std::string run(const std::vector<std::string>& command, const HostSelection& to = {},
+                    hearsay_run_options options = {}) {
+        return run_with(hearsay_run, command, to.words(), options);
     }
     std::string run_sealed(const std::vector<std::string>& command,
                            const std::vector<std::string>& to, hearsay_run_options options = {}) {
         return run_with(hearsay_run_sealed, command, to, options);
     }
     // See hearsay_run_planned(). This sets `plan.size`.
-    std::string run_planned(const std::vector<std::string>& command,
-                            const std::vector<std::string>& to, hearsay_run_plan plan) {
+    std::string run_planned(const std::vector<std::string>& command, const HostSelection& to,
+                            hearsay_run_plan plan) {
         const std::vector<const char*> words = views_of(command);
-        const std::vector<const char*> hosts = views_of(to);
+        const std::vector<const char*> hosts = views_of(to.words());
         plan.size = sizeof plan;
-        if (!to.empty()) {
+        if (!hosts.empty()) {
             plan.options.to = hosts.data();
             plan.options.to_count = hosts.size();
         }
@@ -270,14 +290,13 @@ public:
         return id;
     }
     // See hearsay_run_with_files(). This sets `plan.size`.
-    std::string run_with_files(const std::vector<std::string>& command,
-                               const std::vector<std::string>& to, hearsay_run_plan plan,
-                               const std::vector<std::string>& files) {
+    std::string run_with_files(const std::vector<std::string>& command, const HostSelection& to,
+                               hearsay_run_plan plan, const std::vector<std::string>& files) {
         const std::vector<const char*> words = views_of(command);
-        const std::vector<const char*> hosts = views_of(to);
+        const std::vector<const char*> hosts = views_of(to.words());
         const std::vector<const char*> names = views_of(files);
         plan.size = sizeof plan;
-        if (!to.empty()) {
+        if (!hosts.empty()) {
             plan.options.to = hosts.data();
             plan.options.to_count = hosts.size();
         }

@@ -39,6 +39,7 @@ std::string list_member(const char* name, const char* const* texts, std::size_t 
 std::optional<std::string> selection_members(const char* const* words, std::size_t count);
 inline constexpr const char* kSelectionLimits =
     "hosts are selected by at most 4096 words of at most 255 bytes of UTF-8, and 60 KiB together";
+inline constexpr const char* kEmptySelection = "`to` is empty; NULL selects all hosts";
 std::string seconds_text(std::uint64_t milliseconds);
 std::string reply_request(const std::string& question, bool has_failed, std::size_t size);
 // Of one message, or of all up to it.

@@ -6,6 +6,7 @@
 #include "api/json/reader.h"
 #include "api/json/writer.h"
 #include "client/call.h"
+#include "client/requests.h"
 #include "client/run/course.h"
 
 namespace hearsay::client {
@@ -69,6 +70,8 @@ RunOrder order_of(const hearsay_run_plan& given) {
 }
 
 runs::Plan plan_of(const hearsay_run_plan& given) {
+    if (given.options.to != nullptr && given.options.to_count == 0)
+        throw Error(HEARSAY_BAD_ARGUMENT, kEmptySelection, "");
     runs::Plan plan;
     plan.to = words_of(given.options.to, given.options.to_count, "`to` lacks a word");
     plan.secrecy = given.sealed != 0 ? Secrecy::sealed : Secrecy::plain;

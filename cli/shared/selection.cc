@@ -41,11 +41,13 @@ std::string selection_mistake(const std::string& option, const std::string& word
     return "takes one tag; for the hosts that have all of these:" + apart;
 }
 
+// The daemon lets an exception match no host only if it is given twice.
+std::size_t times_given(std::string_view option) { return option == "--except-exactly" ? 2 : 1; }
+
 void add_selecting_option(CLI::App& verb, const std::string& name, const std::string& mark,
                           std::vector<std::string>& words, const std::string& help) {
-    // The daemon takes an exception that is given twice as meant.
-    const std::size_t times = name == "--except-exactly" ? 2 : 1;
-    const auto add = [&words, mark, times](const std::vector<std::string>& given) {
+    const auto add = [&words, mark,
+                      times = times_given(name)](const std::vector<std::string>& given) {
         for (const std::string& word : given) words.insert(words.end(), times, mark + word);
     };
     verb.add_option_function<std::vector<std::string>>(name, add, help)
@@ -123,7 +125,7 @@ bool is_program(const std::string& word) {
 }
 
 // A message to the wrong host does less harm than a command, and an unknown address is more often
-// that of a NAT. So only `run` and `share` refuse what is merely unverified, as they do typos.
+// that of a NAT. So only `run` and `share` refuse what is merely unverified.
 void judge_doubts(const Globals& globals, const CLI::App& verb,
                   const std::vector<AddressDoubt>& doubts) {
     if (doubts.empty()) return;
@@ -131,7 +133,7 @@ void judge_doubts(const Globals& globals, const CLI::App& verb,
     for (const auto& [option, mark] :
          {std::pair("--where", "&"), {"--except", "!"}, {"--except-exactly", "!"}})
         for (const std::string& word : verb.get_option(option)->results())
-            conditions.push_back(mark + word);
+            conditions.insert(conditions.end(), times_given(option), mark + word);
     SelectionProbe probe(globals);
     const bool changes_hosts = verb.get_name() == "run" || verb.get_name() == "share";
     const auto is_left_out = [&](const std::string& word) {
@@ -177,12 +179,11 @@ void add_to_option(CLI::App& verb, std::vector<std::string>& to) {
     add_selecting_option(verb, "--where", "&", to,
                          "Keep only the selected hosts that also match this name, pattern, tag or "
                          "@role; may be repeated");
-    add_selecting_option(
-        verb, "--except", "!", to,
-        "Leave out the hosts that match this name, pattern, tag or @role; may be repeated");
+    add_selecting_option(verb, "--except", "!", to,
+                         "Leave out the hosts that match this name, pattern, tag or @role, and "
+                         "fail if no known host does; may be repeated");
     add_selecting_option(verb, "--except-exactly", "!", to,
-                         "Leave out the hosts that match WHOM, even if WHOM looks like a typo of "
-                         "another tag or name");
+                         "Leave out the hosts that match WHOM, and go on if no known host does");
 }
 
 void add_dry_run_flag(CLI::App& verb, bool& is_dry_run) {
@@ -245,18 +246,30 @@ void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
                                    " before each selector, and -- before the command"};
 }
 
-void warn_of_host_as_payload(const Globals& globals, const std::optional<std::string>& payload,
-                             const std::vector<std::string>& words) {
+void refuse_host_as_operand(const Globals& globals, const std::string& topic,
+                            const std::optional<std::string>& payload,
+                            const std::vector<std::string>& words) {
     constexpr std::size_t kSelectorSizeMax = 255;
-    if (!payload || payload->size() > kSelectorSizeMax ||
-        !follows_exception(globals.words, *payload))
-        return;
-    SelectionProbe probe(globals);
-    const auto meant = probe.meant_by("--except", *payload);
-    if (meant && changes_selection("--except", probe.keys_of(words), *meant))
-        warn_once(printable(*payload) +
-                  " is the payload, and is not left out; write --except before each selector, and "
-                  "-- before the payload");
+    const std::vector<std::string>& line = globals.words;
+    for (std::size_t i = 0; i < line.size() && line[i] != "--"; ++i) {
+        const std::string option = line[i].substr(0, line[i].find('='));
+        const bool narrows = option == "--where" || option.starts_with("--except");
+        const std::size_t next = i + (option == line[i] ? 2 : 1);
+        if (!narrows || next >= line.size() || line[next].size() > kSelectorSizeMax) continue;
+        const std::string& operand = line[next];
+        if (operand != topic && operand != payload) continue;
+        SelectionProbe probe(globals);
+        const auto meant = probe.meant_by(option, operand);
+        if (!meant) continue;
+        // If the words select no host, the daemon's refusal of them says more.
+        const HostKeys selected = probe.keys_of(words);
+        if (selected.empty() || !changes_selection(option, selected, *meant)) continue;
+        const std::string what = operand == topic ? "topic" : "payload";
+        throw Stop{kExitUsage, printable(operand) + " would be the " + what + ", since " + option +
+                                   " takes one selector. To select by it too, write " + option +
+                                   " " + shell_word(operand) + "; if it is the " + what +
+                                   ", write it before " + option + " or behind --"};
+    }
 }
 
 bool names_a_host(const Globals& globals, const std::string& word) try {
@@ -270,6 +283,7 @@ void print_selection(Visit& visit, const std::vector<std::string>& words, bool i
     const api::Selection reply = select_hosts(visit, words, is_kept);
     const std::vector<api::SelectedHost>& hosts = reply.hosts;
     if (is_json) print_json(Json::parse(reply.json));
+    refuse_mistake(reply.mistake);
     if (hosts.empty()) {
         const api::Texts& unmatched = reply.unmatched;
         const bool is_told = words.size() != 1 || unmatched.empty();

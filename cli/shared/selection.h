@@ -22,20 +22,21 @@ void add_to_option(CLI::App& verb, std::vector<std::string>& to);
 void add_dry_run_flag(CLI::App& verb, bool& is_dry_run);
 // The members "to", "where" and "except" of a request, as far as they have words.
 Json selection_json(const std::vector<std::string>& words);
-// For --dry-run: lists the selected hosts with their state, and stops if there is none. `is_kept`:
-// for a message that lives for more than an hour.
+// For --dry-run: lists the selected hosts with their state, and stops if there is none or the
+// daemon would refuse the words. `is_kept`: for a message that lives for more than an hour.
 void print_selection(Visit& visit, const std::vector<std::string>& words, bool is_json,
                      bool is_kept = false);
-// Stops unless it is empty. For verbs that change hosts: see api::Selection::mistake.
+// Stops unless it is empty: see api::Selection::mistake.
 void refuse_mistake(const std::string& mistake);
 // Stops if the words of `tail` would select other hosts than `words` do, were they further values
 // of its option. `are_arguments`: of a script; otherwise the first is the program.
 void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
                              const std::vector<std::string>& words, bool are_arguments);
-// Warns if `payload` may be meant as a further exception, as db2 in `publish t --except db1 db2`.
-// That is no reason to refuse: a message often names a host, and its topic is plainly given.
-void warn_of_host_as_payload(const Globals& globals, const std::optional<std::string>& payload,
-                             const std::vector<std::string>& words);
+// Stops if the topic or the payload stands behind --where or --except, and would narrow the
+// selection as a further value of that option, like db2 in `publish t --except db1 db2`.
+void refuse_host_as_operand(const Globals& globals, const std::string& topic,
+                            const std::optional<std::string>& payload,
+                            const std::vector<std::string>& words);
 // Whether `word` selects a host. False too if the daemon cannot be asked.
 bool names_a_host(const Globals& globals, const std::string& word);
 // The reply of the operation `select`.

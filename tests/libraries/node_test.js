@@ -30,6 +30,8 @@ withHosts("ask and answer", 2, async (client, _, beta) => {
   }
   assert.equal(await ask("hé"), "host1 nobody ,host2 ok HÉ;");
   assert.equal(await ask("", "!host1"), "host2 error say something;host2");
+  for (const to of ['!env=production', 'app=wbe'])
+      await assert.rejects(ask('', to), {code: 'no_such_member'});
   const numbers = [...Array(300).keys()]; // more than the daemon has connections
   assert.deepEqual(await Promise.all(numbers.map((n) => ask(`${n}`, "host2"))), numbers.map((n) => `host2 ok ${n};`));
   await beta.stop();

@@ -80,6 +80,10 @@ func TestAskAndAnswer(t *testing.T) {
 	}
 	equal(t, ask("hi"), "[host1 nobody  host2 ok HI] []")
 	equal(t, ask("", "!host1"), "[host2 error say something] [host2]")
+	for _, word := range []string{"!env=production", "app=wbe"} {
+		_, err := asker.Ask(ctx, "shout", nil, &hearsay.AskOptions{To: []string{word}})
+		equal(t, code(err), "no_such_member")
+	}
 
 	inParallel(300, func(i int) { // more than the daemon has connections
 		if got := ask(fmt.Sprint(i), "host2"); got != fmt.Sprintf("[host2 ok %d] []", i) {

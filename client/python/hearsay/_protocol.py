@@ -70,6 +70,8 @@ def _to_words(to: str | Iterable[str] | None, sealed: bool) -> list[str] | None:
     words = None if to is None else _words(to)
     if sealed and not words:
         raise ValueError("`sealed` needs its recipients in `to`")
+    if words == []:
+        raise ValueError("`to` is empty; None is all hosts")
     return words
 
 
@@ -77,9 +79,8 @@ def _selection(to: str | Iterable[str] | None, sealed: bool = False) -> dict[str
     """Returns the keys `to`, `where` and `except` of a request."""
     if to is None and not sealed:
         return {}
-    words = _to_words(to, sealed)
-    keys: dict[str, Any] = {"to": []} if words == [] else {}
-    for word in words or ():
+    keys: dict[str, Any] = {}
+    for word in _to_words(to, sealed) or ():
         key = {"&": "where", "!": "except"}.get(word[:1], "to")
         keys.setdefault(key, []).append(word if key == "to" else word[1:])
     return keys

@@ -55,7 +55,7 @@ void answer_select(const ApiCall& to, const SelectRequest& request) {
     const KnownHosts known(to.context.target);
     const auto use =
         gossip::is_kept(request.lifetime) ? KnownHosts::Use::kept : KnownHosts::Use::live;
-    const auto selection = select_hosts(known, use, selection_words(request.hosts));
+    const auto selection = list_hosts(known, use, selection_words(request.hosts));
     gossip::Letter letter;
     std::vector<MeantHost> meant;
     const auto error = address_letter(known, use, selection, letter, meant);
@@ -73,7 +73,7 @@ void answer_recipients(const ApiCall& to, const SelectionRequest& request) {
     std::vector<MeantHost> recipients;
     api::Recipients reply;
     if (const auto error = find_recipients(KnownHosts(to.context.target), selection_words(request),
-                                           recipients, reply.warnings, &reply.mistake))
+                                           recipients, reply.warnings))
         return to.refuse(*error);
     for (const MeantHost& host : recipients)
         reply.hosts.push_back(

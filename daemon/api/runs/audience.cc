@@ -29,8 +29,10 @@ bool Audience::includes(const RecordedRun& run, const crypto::NodeId& id) {
 bool Audience::is_selected_by(const std::vector<std::string>& words,
                               const KnownHosts::Host& host) const {
     SelectionWords selection = selection_words(words);
+    // The exceptions were checked when the run began, and need not match a host any more.
+    for (const std::string& word : selection_words(words).except) selection.except.push_back(word);
     const auto has_host = [&] {
-        const Selection found = select_hosts(*known_, KnownHosts::Use::kept, selection);
+        const Selection found = list_hosts(*known_, KnownHosts::Use::kept, selection);
         return std::ranges::count(found.hosts, &host) > 0;
     };
     if (selection.to.empty()) return has_host();

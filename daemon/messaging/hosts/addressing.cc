@@ -54,7 +54,7 @@ std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use 
                                        const Selection& selection, gossip::Letter& letter,
                                        std::vector<MeantHost>& meant) {
     if (selection.error) return selection.error;
-    if (selection.words.empty() && !selection.is_everybody) return nobody_selected(selection);
+    if (selection.words.empty() && !selection.is_everybody) return nobody_selected();
     const bool fits = selection.words.size() <= gossip::Letter::kWordsMax;
     fits ? void(letter.to = selection.words) : spread_words(selection, letter);
     if (letter.more_hosts.size() > gossip::Letter::kMoreHostsMax)
@@ -87,7 +87,7 @@ std::optional<ApiError> address_live(const NodePort& target, const SelectionWord
 
 std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
                                         std::vector<MeantHost>& recipients,
-                                        std::vector<std::string>& warnings, std::string* mistake) {
+                                        std::vector<std::string>& warnings) {
     const ApiError too_many{"bad_recipient", "a sealed message has at most " +
                                                  std::to_string(gossip::kSealedRecipientsMax) +
                                                  " recipients"};
@@ -96,12 +96,12 @@ std::optional<ApiError> find_recipients(const KnownHosts& known, const Selection
     if (words.to.size() > gossip::kSealedRecipientsMax) return too_many;
     auto selection = select_proved_hosts(known, words);
     if (selection.error) return selection.error;
-    if (selection.hosts.empty())
-        return ApiError{"bad_recipient", nobody_selected(selection).message +
-                                             "; only names that were confirmed on a keeper count"};
+    if (!selection.mistake.empty())
+        return ApiError{"bad_recipient",
+                        selection.mistake + ". Only names that were confirmed on a keeper count"};
+    if (selection.hosts.empty()) return ApiError{"bad_recipient", nobody_selected().message};
     if (selection.hosts.size() > gossip::kSealedRecipientsMax) return too_many;
     warnings = std::move(selection.warnings);
-    if (mistake != nullptr) *mistake = selection.mistake;
     for (const KnownHosts::Host* host : selection.hosts) {
         MeantHost& meant = recipients.emplace_back(meant_host(*host));
         if (meant.label.empty()) meant.label = crypto::short_text(meant.id);

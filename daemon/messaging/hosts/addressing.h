@@ -22,7 +22,6 @@ std::optional<ApiError> address_live(const NodePort& target, const SelectionWord
 // Those for whom a message is sealed; never none.
 std::optional<ApiError> find_recipients(const KnownHosts& known, const SelectionWords& words,
                                         std::vector<MeantHost>& recipients,
-                                        std::vector<std::string>& warnings,
-                                        std::string* mistake = nullptr);
+                                        std::vector<std::string>& warnings);
 
 }  // namespace hearsay::host

@@ -6,7 +6,6 @@
 #include "config/text/hint.h"
 #include "config/text/host_pattern.h"
 #include "config/text/host_selector.h"
-#include "config/text/near_miss.h"
 #include "config/text/typed.h"
 #include "config/validate.h"
 #include "daemon/gossip/types/letter.h"
@@ -35,6 +34,12 @@ bool looks_like_expression(std::string_view tag) {
            value.find_first_of("*?[|,") != value.npos || value.find_first_of(" =~") == 0;
 }
 
+Selection refused(ApiError error) {
+    Selection selection;
+    selection.error = std::move(error);
+    return selection;
+}
+
 // One selection being made.
 class Selector {
 public:
@@ -46,13 +51,13 @@ public:
         is_everybody_ =
             words.to.empty() || (!needs_proof_ && std::ranges::count(words.to, "*") > 0);
         if (is_everybody_) add_group(all_that([](const Host&) { return true; }));
+        is_narrowed_ = !words.where.empty() || !words.except.empty();
         for (const std::string& word : words.to) add(word);
-        for (const std::string& word : words.where) narrow(word, true);
-        std::vector<std::string> suspects;
-        for (const std::string& word : words.except)
-            if (!narrow(word, false) && std::ranges::count(words.except, word) == 1)
-                suspects.push_back(word);
-        for (const std::string& word : suspects) suspect_typo(word);  // now the targets are known
+        for (const std::string& word : words.where) apply_condition(word);
+        const std::multiset<std::string> exceptions(words.except.begin(), words.except.end());
+        for (auto word = exceptions.begin(); word != exceptions.end();
+             word = exceptions.upper_bound(*word))
+            apply_exception(*word, exceptions.count(*word) > 1);
         if (!words.except.empty()) drop_unknown_hosts();
         if (!unknown_.empty())
             return refused({"no_such_member",
@@ -60,7 +65,7 @@ public:
                                 "; a tag is written KEY=VALUE, and `hearsay members` shows names "
                                 "and tags"});
         if (error_) return refused(*error_);
-        return finish(words);
+        return finish(words.to.size() == 1 && !is_narrowed_);
     }
 
 private:
@@ -75,12 +80,6 @@ private:
                 if (word.empty() || word.size() > gossip::Letter::kWordSizeMax)
                     return ApiError{"no_such_member", "a word of \"to\" has 1 to 255 bytes"};
         return std::nullopt;
-    }
-
-    static Selection refused(ApiError error) {
-        Selection selection;
-        selection.error = std::move(error);
-        return selection;
     }
 
     void fail(ApiError error) {
@@ -130,19 +129,31 @@ private:
         return std::move(*words);
     }
 
-    // The hosts that `match` finds for each word that the pattern stands for. Notes the gaps.
+    struct Matches {
+        Hosts hosts;
+        // The word itself if it matches no host, or else the gaps in its range.
+        std::vector<std::string> unmatched;
+    };
+
+    // The hosts that `match` finds for each word that the pattern stands for.
     template <typename Match>
-    Hosts matching_pattern(const std::string& pattern, const char* mark, Match match) {
-        Hosts found;
-        std::vector<std::string> gaps;
+    Matches matching_pattern(const std::string& pattern, Match match) {
+        Matches found;
         for (const std::string& word : expanded(pattern)) {
             Hosts more = match(word);
-            if (more.empty()) gaps.push_back(word);
-            found.merge(more);
+            if (more.empty()) found.unmatched.push_back(word);
+            found.hosts.merge(more);
         }
-        if (found.empty()) gaps = {pattern};
-        for (const std::string& gap : gaps) selection_.unmatched.push_back(mark + gap);
+        if (found.hosts.empty()) found.unmatched = {pattern};
         return found;
+    }
+
+    // A gap in a range is no mistake, since no host is missed there.
+    void note_unmatched(const Matches& matches, const char* mark) {
+        for (const std::string& word : matches.unmatched) {
+            selection_.unmatched.push_back(mark + word);
+            (matches.hosts.empty() ? mistaken_ : tolerated_).push_back(word);
+        }
     }
 
     // ---- "to"
@@ -194,7 +205,12 @@ private:
     }
 
     void add_group(const std::string& word, const Hosts& hosts) {
-        if (hosts.empty()) selection_.unmatched.push_back(word);
+        if (hosts.empty()) {
+            // Only a plain tag or role travels as a word, for hosts that get it later.
+            const bool can_wait = use_ == KnownHosts::Use::kept && !is_narrowed_;
+            selection_.unmatched.push_back(word);
+            (can_wait ? tolerated_ : mistaken_).push_back(word);
+        }
         add_group(hosts);
         add_word(word);
     }
@@ -211,7 +227,9 @@ private:
             if (error && error->code != "no_such_member") fail(*error);
             return host == nullptr ? Hosts() : Hosts{host};
         };
-        for (const Host* host : matching_pattern(pattern, "", match)) {
+        const Matches matches = matching_pattern(pattern, match);
+        note_unmatched(matches, "");
+        for (const Host* host : matches.hosts) {
             if (host->is_replaced)
                 replaced_.insert(host);
             else
@@ -281,82 +299,52 @@ private:
     }
 
     // Every host that the word could mean, so that an exception never misses a namesake.
-    Hosts matching_filter(const std::string& word, const char* mark) {
+    Matches matching_filter(const std::string& word) {
         if (config::is_host_pattern(word))
-            return matching_pattern(word, mark, [&](const std::string& one) {
+            return matching_pattern(word, [&](const std::string& one) {
                 return config::has_wildcard(one) ? matching_glob(one, false) : called(one);
             });
         const bool is_tag = word.find('=') != std::string::npos;
-        const std::string role = word.substr(word.starts_with('@') ? 1 : 0);
-        Hosts found = is_tag ? with_tag(word) : with_role(role);
+        Hosts found =
+            is_tag ? with_tag(word) : with_role(word.substr(word.starts_with('@') ? 1 : 0));
         if (!is_tag) found.merge(called(word));
-        if (!found.empty()) return found;
-        // As an exception it would exclude nobody, and so select more than was meant.
+        if (!found.empty()) return {std::move(found), {}};
+        // Not even --except-exactly takes such a word, whose sender expects it to spare hosts.
         if (is_tag && looks_like_expression(word))
             fail({"bad_request", "no host has the tag " + word +
                                      "; a tag is compared exactly: key=VALUE, with the key in "
                                      "lower case, and without patterns or other operators"});
-        if (is_tag || known_.is_role(role))
-            selection_.unmatched.push_back(mark + word);
-        else
+        return {{}, {word}};
+    }
+
+    bool is_unknown_name(const std::string& word) const {
+        return !config::is_host_pattern(word) && word.find('=') == word.npos &&
+               !known_.is_role(word.substr(word.starts_with('@') ? 1 : 0));
+    }
+
+    void apply_condition(const std::string& word) {
+        const Matches matches = matching_filter(word);
+        if (matches.hosts.empty() && is_unknown_name(word)) unknown_.push_back(word);
+        note_unmatched(matches, "&");
+        for (Hosts* hosts : {&chosen_, &replaced_, &selection_.named})
+            std::erase_if(*hosts, [&](const Host* host) { return !matches.hosts.contains(host); });
+    }
+
+    // A gap counts too: web[1-10] would spare web10, and not web01 to web09.
+    void apply_exception(const std::string& word, bool is_exact) {
+        const Matches matches = matching_filter(word);
+        for (const std::string& part : matches.unmatched)
+            selection_.unmatched.push_back("!" + part);
+        if (!is_exact && matches.hosts.empty() && is_unknown_name(word))
             unknown_.push_back(word);
-        return found;
-    }
-
-    // Such an exception would spare none of the hosts that it is meant to.
-    void suspect_typo(const std::string& word) {
-        const bool is_tag = word.find('=') != std::string::npos;
-        if (!selection_.mistake.empty() || ++suspected_ > kUnmatchedNamedMax ||
-            (!is_tag && !config::is_host_pattern(word)))
-            return;
-        std::set<std::string> texts;
-        for (const Host* host : all_that([](const Host&) { return true; })) {
-            if (!is_tag) texts.insert(host->member.name);
-            for (const config::Tag& tag : host->member.tags)
-                if (is_tag) texts.insert(tag.key + "=" + tag.value);
-        }
-        auto meant =
-            is_tag ? config::near_miss_of(word, texts) : config::near_miss_of_pattern(word, texts);
-        if (!meant && is_tag) meant = longer_tag_of_target(word);
-        if (!meant) meant = first_of_several(word);
-        if (meant)
-            selection_.mistake = "no host matches the exception \"" + word + "\" (did you mean \"" +
-                                 *meant + "\"?), so nothing was sent; if it is right, use " +
-                                 "--except-exactly, or give it twice";
-    }
-
-    // A shorter word is often meant as typed, so it counts only where it would have spared a host.
-    std::optional<std::string> longer_tag_of_target(const std::string& word) const {
-        for (const Host* host : chosen_)
-            for (const config::Tag& tag : host->member.tags)
-                if (std::string text = tag.key + "=" + tag.value;
-                    config::abbreviates_tag(word, text))
-                    return text;
-        return std::nullopt;
-    }
-
-    // Of "db* web*" or "env=prod db1", which were meant as several words: a part that matches.
-    std::optional<std::string> first_of_several(const std::string& word) const {
-        for (std::size_t at = 0; at < word.size();) {
-            const std::string part = word.substr(at, word.find_first_of(" \t\n;|", at) - at);
-            at += part.size() + 1;
-            if (part.empty() || part == word) continue;
-            const Selection alone = Selector(known_, use_, false).select({{}, {part}});
-            if (!alone.hosts.empty()) return part;
-        }
-        return std::nullopt;
-    }
-
-    // False: the word matches nobody.
-    bool narrow(const std::string& word, bool keeps_matches) {
-        const Hosts matches = matching_filter(word, keeps_matches ? "&" : "!");
-        for (Hosts* hosts : {&chosen_, &replaced_, &selection_.named}) {
-            if (keeps_matches)
-                std::erase_if(*hosts, [&](const Host* host) { return !matches.contains(host); });
-            else
-                for (const Host* host : matches) hosts->erase(host);
-        }
-        return !matches.empty();
+        else if (!is_exact && !matches.unmatched.empty())
+            fail({"no_such_member",
+                  "no host matches the exception " + unmatched_text(matches.unmatched) +
+                      ", so nothing was done; `hearsay members` shows names and tags. If it is "
+                      "meant all the same, write --except-exactly '" +
+                      word + "', or in a program give the exception twice"});
+        for (Hosts* hosts : {&chosen_, &replaced_, &selection_.named})
+            for (const Host* host : matches.hosts) hosts->erase(host);
     }
 
     // Of a host that has only been seen to leave, nobody can say that an exception misses it.
@@ -394,18 +382,13 @@ private:
 
     // ---- the result
 
-    void warn_of_unmatched(bool is_only_word) {
-        std::vector<std::string> selecting;
-        std::vector<std::string> excepting;
-        for (const std::string& word : selection_.unmatched)
-            (word.starts_with('!') ? excepting : selecting)
-                .push_back(word.substr(word.starts_with('!') || word.starts_with('&') ? 1 : 0));
+    void tell_of_unmatched(bool is_only_word) {
+        if (!mistaken_.empty())
+            selection_.mistake = "no host matches " + unmatched_text(mistaken_) +
+                                 "; `hearsay members` shows names and tags";
         // If the only word matches nobody, the empty result says so.
-        if (!selecting.empty() && !(is_only_word && chosen_.empty()))
-            selection_.warnings.push_back("no host matches " + unmatched_text(selecting));
-        if (!excepting.empty())
-            selection_.warnings.push_back("no host matches the exception " +
-                                          unmatched_text(excepting) + ", so it excludes none");
+        if (!tolerated_.empty() && !(is_only_word && chosen_.empty()))
+            selection_.warnings.push_back("no host matches " + unmatched_text(tolerated_));
     }
 
     // Of offline hosts whose name has gone to another key.
@@ -433,20 +416,19 @@ private:
                                           unmatched_text(names));
     }
 
-    Selection finish(const SelectionWords& words) {
-        const bool is_narrowed = !words.where.empty() || !words.except.empty();
+    Selection finish(bool is_only_word) {
         using enum KnownHosts::Use;
         if (use_ == live || use_ == brief || use_ == kept) drop_longest_offline();
         selection_.hosts.assign(chosen_.begin(), chosen_.end());
         selection_.replaced.assign(replaced_.begin(), replaced_.end());
-        selection_.is_everybody = is_everybody_ && !is_narrowed;
-        if (is_everybody_ || is_narrowed) selection_.words.clear();
+        selection_.is_everybody = is_everybody_ && !is_narrowed_;
+        if (is_everybody_ || is_narrowed_) selection_.words.clear();
         // Recipients know only unions, so anything narrower travels as keys.
-        if (is_narrowed)
+        if (is_narrowed_)
             for (const Host* host : chosen_)
                 if (!host->is_secondhand)
                     selection_.words.push_back(crypto::to_text(host->member.id));
-        warn_of_unmatched(words.to.size() == 1 && !is_narrowed);
+        tell_of_unmatched(is_only_word);
         warn_of_namesakes();
         return std::move(selection_);
     }
@@ -455,33 +437,36 @@ private:
     KnownHosts::Use use_;
     bool needs_proof_;
     bool is_everybody_ = false;
+    bool is_narrowed_ = false;
     Selection selection_;
     Hosts chosen_;
     Hosts replaced_;
     std::set<std::string> words_seen_;
-    std::vector<std::string> unknown_;
+    std::vector<std::string> unknown_;    // names and roles that do not exist
+    std::vector<std::string> mistaken_;   // other words that match no host
+    std::vector<std::string> tolerated_;  // gaps in ranges, and what a durable message waits for
     std::size_t expanded_ = 0;
-    std::size_t suspected_ = 0;  // each costs time in the number of hosts
     std::optional<ApiError> error_;
 };
 
 }  // namespace
 
-Selection select_hosts(const KnownHosts& known, KnownHosts::Use use, const SelectionWords& words) {
+Selection list_hosts(const KnownHosts& known, KnownHosts::Use use, const SelectionWords& words) {
     return Selector(known, use, false).select(words);
+}
+
+Selection select_hosts(const KnownHosts& known, KnownHosts::Use use, const SelectionWords& words) {
+    Selection selection = list_hosts(known, use, words);
+    if (!selection.mistake.empty()) return refused({"no_such_member", selection.mistake});
+    return selection;
 }
 
 Selection select_proved_hosts(const KnownHosts& known, const SelectionWords& words) {
     return Selector(known, KnownHosts::Use::grant, true).select(words);
 }
 
-ApiError nobody_selected(const Selection& selection) {
-    std::vector<std::string> words;
-    for (const std::string& word : selection.unmatched)
-        if (!word.starts_with('!')) words.push_back(word.substr(word.starts_with('&') ? 1 : 0));
-    return {"no_such_member", words.empty()
-                                  ? "no host is selected: none meets all conditions"
-                                  : "no host is selected: none matches " + unmatched_text(words)};
+ApiError nobody_selected() {
+    return {"no_such_member", "no host is selected: none meets all conditions"};
 }
 
 }  // namespace hearsay::host

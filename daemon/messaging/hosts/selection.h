@@ -17,6 +17,8 @@ struct SelectionWords {
 
     std::vector<std::string> to;
     std::vector<std::string> where = {};
+    // An exception must match a known host, unless it is given twice. That is the form of
+    // --except-exactly, which daemons of 0.6.0 know too.
     std::vector<std::string> except = {};
 };
 
@@ -37,15 +39,18 @@ struct Selection {
     // Words that match no host, with & or ! in front if they are of `where` or `except`.
     std::vector<std::string> unmatched;
     std::vector<std::string> warnings;
-    std::string mistake;            // see api::Selection
+    std::string mistake;            // why nothing may be sent to these hosts; see api::Selection
     std::optional<ApiError> error;  // then all else is empty
 };
 
-// A name or role that nobody has is an error. A tag or pattern may match nobody.
+// For a listing. An unknown name or role is an error, and so is an exception that matches no host.
+// Any other word that matches no host is a `mistake`, unless a durable message can wait for it.
+Selection list_hosts(const KnownHosts& known, KnownHosts::Use use, const SelectionWords& words);
+// For sending: as list_hosts(), but a mistake is an error too.
 Selection select_hosts(const KnownHosts& known, KnownHosts::Use use, const SelectionWords& words);
 // For sealing: `to` counts only by what a host cannot choose itself.
 Selection select_proved_hosts(const KnownHosts& known, const SelectionWords& words);
 // For a selection without a host, where something was to be sent.
-ApiError nobody_selected(const Selection& selection);
+ApiError nobody_selected();
 
 }  // namespace hearsay::host

@@ -81,23 +81,22 @@ class CommandLine(RunCase):
             self.assertEqual(self.run_line("--except", "db1", *line.split()), (2, {}), line)
         self.assertEqual(self.run_line("--dry-run", "--except", "db1", "db2"), (2, {}))
 
-    def test_an_exception_that_matches_nobody_is_refused_only_as_a_typo(self):
+    def test_an_exception_that_matches_nobody_is_refused_unless_it_is_exact(self):
         self.others[0].call("tags.set", tags=["pool=cpu", "app=web"])
         eventually(lambda: "app" in self.a.members()["db1"]["tags"], "the tags")
-        for word in ("pool=gpu", "app=webmail", "webmail*"):
-            self.assertEqual(self.run_line("--to", "db1", "--except", word, "true"), (0, {"db1": ""}), word)
-        for word in ("pool=CPU", "pool=cpu ", "pool=cp", "pool=cup", "pool=cpu app=web", "db* web*"):
+        for word in ("pool=gpu", "app=webmail", "webmail*", "pool=CPU", "pool=cpu ", "db* web*", "forgotten"):
             self.assertEqual(self.run_line("--to", "db1", "--except", word, "true"), (1, {}), word)
             self.assertEqual(self.run_line("--to", "db1", "--except-exactly", word, "true"), (0, {"db1": ""}), word)
         self.assertEqual(self.run_line("--to", "db*", "--except-exactly", "pool=cpu", "true"), (0, {"db2": ""}))
 
-    def test_a_payload_that_could_be_an_exception_is_sent_with_a_warning(self):
-        for line, is_warned in (("t --except db1 db2", True), ("t --except=db1 db*", True),
-                                ("t --except db1 db1", False), ("t --except db1 now", False),
-                                ("t db2 --except db1", False), ("t --except db1 -- db2", False)):
+    def test_a_topic_or_payload_that_could_narrow_the_selection_is_refused(self):
+        for line, taken_as in (("t --except db1 db2", "payload"), ("t --except=db1 db*", "payload"),
+                               ("t --where env=test db*", "payload"), ("--except db1 db2 text", "topic"),
+                               ("t --except db1 db1", None), ("t --except db1 now", None),
+                               ("t db2 --except db1", None), ("t --except db1 -- db2", None)):
             sent, asked = (self.a.command(verb, *line.split()) for verb in ("publish", "ask"))
-            self.assertEqual((sent.returncode, "is the payload" in sent.stderr, "is the payload" in asked.stderr),
-                             (0, is_warned, is_warned), line)
+            self.assertEqual((sent.returncode, asked.returncode == 2), (2, True) if taken_as else (0, False), line)
+            self.assertEqual(f"would be the {taken_as}" in sent.stderr, bool(taken_as), sent.stderr)
 
     def selection(self, draw):
         """Groups of words to put anywhere in a line, and the hosts that they leave."""

@@ -5,6 +5,7 @@ import signal
 import subprocess
 import unittest
 
+from support.api import Refused
 from support.bad_days import come_back, link, switch_off
 from support.harness import Case
 from support.kept import keep, kept, read
@@ -16,7 +17,7 @@ def key_of(daemon):
 
 
 def selected(daemon, *to, **keys):
-    return {host["name"]: host["state"] for host in daemon.call("select", to=list(to), **keys)["hosts"]}
+    return {host["name"]: host["state"] for host in daemon.call("select", to=to or None, **keys)["hosts"]}
 
 
 def asked(daemon, *words):
@@ -53,10 +54,14 @@ class Selection(Case):
                     ("--to role=web,env=test", 2, "--to role=web --where env=test"),
                     (f"--to-file {file}", 1, "names none"),
                     (f"--to-file {file} --except db1", 1, "names none"),
-                    ("--to www*", 1, "none matches www*"),
+                    ("--to www*", 1, "no host matches www*"),
+                    ("--to web01 --to www* --lifetime 7d", 1, "no host matches www*"),
+                    ("--to web01 --to role=bd --except db1 --lifetime 7d", 1, "no host matches role=bd"),
+                    ("--to db1 --to role=bd --lifetime 7d", 0, "warning: no host matches role=bd"),
                     ("--except wbe01", 1, "no host and no role is called wbe01"),
-                    ("--to role=db --to role=bd", 0, "no host matches role=bd"),
-                    ("--to role=db --except env=prdo", 0, "exception env=prdo"),
+                    ("--to role=db --except-exactly env=prdo --except-exactly forgotten", 0, ""),
+                    ("--except web[1-2]", 1, "--except-exactly 'web[1-2]'"),
+                    ("--except web[02-03]", 1, "no host matches the exception web03"),
                     *((f"--except {word}", 1, "compared exactly")
                       for word in ("env=prod*", "env!=test", "env==prod", "ENV=prod", "env=prod|dev")),
                     ("--to role=web --where env=test", 0, ""),
@@ -71,6 +76,44 @@ class Selection(Case):
                 self.assertIn(b"standard input", done.stderr)
             db.command("publish", "t", "right", "--to", "web01")
             self.assertEqual(production.next_event("message")[1], b"right")
+
+    def test_a_word_that_matches_no_host_is_refused_by_every_command_and_sends_nothing(self):
+        db, web = self.tagged(db1="role=db", web1="role=web env=prod")
+        reader = self.enterContext(web.api())
+        reader.call("subscribe", topics=["t"])
+        commands = ("publish t wrong", "publish t wrong --dry-run", "ask t", "ask t --one", "members", "clients")
+        for command in commands:
+            for words, text in (("--except env=production", "write --except-exactly 'env=production'"),
+                                ("--to role=wbe", "no host matches role=wbe"),
+                                ("--to role=web --to role=bd", "no host matches role=bd"),
+                                ("--to role=web --where env=pord", "no host matches env=pord")):
+                with self.subTest(command, words=words):
+                    done = db.command(*command.split(), *words.split())
+                    self.assertEqual((done.returncode, done.stdout), (1, ""), done.stderr)
+                    self.assertIn(text, done.stderr)
+        for op, payload, keys in (("publish", b"wrong", {"topic": "t"}), ("ask", b"", {"topic": "t"}),
+                                  ("ask", b"", {"topic": "t", "one": True}), ("select", None, {}),
+                                  ("clients", None, {})):
+            with self.subTest(op, **keys), self.assertRaisesRegex(Refused, '^bad_request: "to" is empty'):
+                db.call(op, payload, to=[], **keys)
+        db.command("publish", "t", "right")
+        self.assertEqual(reader.next_event("message")[1], b"right")
+
+    def test_a_host_that_is_asked_by_name_must_answer(self):
+        db, web1, _, web3 = self.tagged(db1="role=db", web1="role=web", web2="role=web", web3="role=web")
+        responder = subprocess.Popen(web1.command_line("answer", "t", "--exec", "true"))
+        self.addCleanup(responder.wait)
+        self.addCleanup(responder.kill)
+        eventually(lambda: db.command("ask", "t", "--to", "web1").returncode == 0, "the responder")
+        web3.stop()
+        eventually(lambda: selected(db, "web3") == {"web3": "left"}, "web3 to have left")
+        for words, missing in (("--to web1 --to web2", "web2"), ("--to web1 --to web3", "web3"),
+                               ("--to web[1-3] --except web3", "web2"), ("--to role=web", None), ("--to web*", None),
+                               ("--to web1 --to role=db", None), ("--to web1 --to web2 --one", None)):
+            with self.subTest(words):
+                done = db.command("ask", "t", *words.split())
+                self.assertEqual((done.returncode, done.stdout), (1 if missing else 0, "web1:\n"), done.stderr)
+                self.assertEqual(done.stderr.endswith(f"gave no reply: {missing}\n"), bool(missing), done.stderr)
 
     def test_more_hosts_than_a_letter_has_words(self):
         first, second = self.network_of("first", "second")

@@ -1,5 +1,6 @@
 """Questions, messages to some hosts and values, by the Python module and the C library, with real daemons."""
 import ctypes
+import functools
 import logging
 import os
 import threading
@@ -95,6 +96,10 @@ class Asking(Case):
         with hearsay.Client(self.path(self.alpha)) as client, \
                 hearsay.subscribe("t", path=self.path(self.beta)) as at_beta, \
                 hearsay.subscribe("t", path=self.path(self.gamma)) as at_gamma:
+            for send in (client.publish, client.post, functools.partial(hearsay.ask, path=self.path(self.alpha))):
+                self.assertRaisesRegex(ValueError, "`to` is empty", send, "t", "for nobody", to=[])
+            for to in ("role=wbe", "!role=wbe"):
+                self.assertRaisesRegex(hearsay.Refused, "no host matches", client.publish, "t", "a slip", to=to)
             sent = client.publish("t", "for web", to=["role=web"])
             client.publish("t", "for all")
             message = at_beta.receive(20)

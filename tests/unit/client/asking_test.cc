@@ -211,4 +211,20 @@ TEST_CASE("a value is text or nothing") {
     }
 }
 
+TEST_CASE("a list of hosts that is empty does not select all hosts") {
+    Client client;
+    const std::vector<std::string> none;
+    const auto says_empty = Catch::Contains("`to` is empty");
+    CHECK_THROWS_WITH(client.ask("load", "", none), says_empty);
+    CHECK_THROWS_WITH(client.run({"true"}, none), says_empty);
+    CHECK_THROWS_WITH(client.enqueue("mail", "t", "", {}, none), says_empty);
+
+    const char* const words[] = {"true"};
+    CHECK(hearsay_ask(client.get(), words, 0, "load", "", 0, 0, nullptr) == HEARSAY_BAD_ARGUMENT);
+    CHECK_THAT(client.last_error(), says_empty);
+    const hearsay_run_options options{words, 0, 0, 0, 0};
+    CHECK(hearsay_run(client.get(), words, 1, &options, nullptr) == HEARSAY_BAD_ARGUMENT);
+    CHECK_THAT(client.last_error(), says_empty);
+}
+
 }  // namespace hearsay::client

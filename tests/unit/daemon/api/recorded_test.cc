@@ -172,8 +172,9 @@ TEST_CASE("replies are byte for byte those that were recorded") {
          {R"({"op":"status"})", R"({"op":"members"})", R"({"op":"links"})",
           R"({"op":"network.rules"})", R"({"op":"network.keeper"})", R"({"op":"network.show"})",
           R"({"op":"get"})", R"({"op":"kept","payloads":true})",
-          R"({"op":"select","to":["app=web","x*"]})", R"({"op":"recipients","to":["@ops"]})",
-          R"({"op":"runs"})", R"({"op":"runs","run":"abcdef","payloads":true})"})
+          R"({"op":"select","to":["app=web","app=db"],"lifetime":7200})",
+          R"({"op":"recipients","to":["@ops"]})", R"({"op":"runs"})",
+          R"({"op":"runs","run":"abcdef","payloads":true})"})
         replies += std::string(request) + "\n" + ask(request);
     gossip::Delivery delivery;
     delivery.topic = "news";

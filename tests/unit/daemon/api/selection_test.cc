@@ -89,9 +89,12 @@ TEST_CASE("to is a union, where a condition and except an exception", "[selectio
     CHECK(f.select(R"("to":["*","!env=prod"],"except":["ops","a*"])") == "db1");
     CHECK(f.select(R"("except":["web[01-02]"])") == "alpha db1");
 
-    CHECK(f.select(R"("to":["web[02-03]","role=bd"],"except":["env=prdo"])") == "web02");
+    CHECK(f.select(R"("except":["env=prdo"])") == "no_such_member");
+    CHECK(f.select(R"("to":["web[02-03]","role=bd"],"except":["env=prdo","env=prdo"])") == "web02");
     CHECK(f.reply["unmatched"] == Json{"web03", "role=bd", "!env=prdo"});
-    CHECK(f.reply["warnings"].size() == 2);
+    CHECK(f.reply["warnings"] == Json{"no host matches web03"});
+    CHECK_THAT(f.reply["mistake"].get<std::string>(),
+               Catch::StartsWith("no host matches role=bd;"));
     CHECK(f.select(R"("to":["wbe1","db1"],"except":["bd1"])") == "no_such_member");
     CHECK_THAT(f.reply["error"]["message"].get<std::string>(), Catch::Contains("wbe1, bd1"));
     CHECK(f.select(R"("except":[""])") == "no_such_member");
