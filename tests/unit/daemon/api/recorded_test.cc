@@ -172,7 +172,7 @@ TEST_CASE("replies are byte for byte those that were recorded") {
          {R"({"op":"status"})", R"({"op":"members"})", R"({"op":"links"})",
           R"({"op":"network.rules"})", R"({"op":"network.keeper"})", R"({"op":"network.show"})",
           R"({"op":"get"})", R"({"op":"kept","payloads":true})",
-          R"({"op":"select","to":["app=web","app=db"],"lifetime":7200})",
+          R"({"op":"select","to":["app=web","app=new"],"lifetime":7200})",
           R"({"op":"recipients","to":["@ops"]})", R"({"op":"runs"})",
           R"({"op":"runs","run":"abcdef","payloads":true})"})
         replies += std::string(request) + "\n" + ask(request);

@@ -257,8 +257,7 @@ TEST_CASE("an operation sees each key that it takes, and refuses any other") {
             if (line.find(member) != line.npos || (key.name == "sealed" && op.takes("sealed")))
                 continue;
             CAPTURE(op.name, key.name);
-            const bool is_taken = std::ranges::any_of(
-                op.handler.keys, [&](const ApiKey& own) { return member_for(own) == member; });
+            const bool is_taken = std::ranges::count(op.handler.keys, member, member_for) > 0;
             if (is_taken || key.name == "channel")
                 CHECK(good(line + member + "}") != bare);
             else
