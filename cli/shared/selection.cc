@@ -212,12 +212,6 @@ void refuse_mistake(const std::string& mistake) {
 
 void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
                              const std::vector<std::string>& words, bool are_arguments) {
-    for (const std::string& condition : tail.conditions) {
-        if (SelectionProbe(globals).meant_by("--where", condition.substr(condition.find('=') + 1)))
-            throw Stop{kExitUsage, doubt_about_option(condition)};
-        warn_once(printable(condition) +
-                  " is passed to the command; options of hearsay go before the command");
-    }
     // A host that is taken for the program fails visibly, and only on hosts that were asked for.
     // So `--to web1 docker ps` works in a network with a host called docker.
     const bool adds_hosts = tail.option.starts_with("--to");

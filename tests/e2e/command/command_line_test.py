@@ -42,7 +42,7 @@ class CommandLine(RunCase):
         for words in ([self.up, "--to-file", hosts], [self.up, f"--to-file={hosts}"], [self.up, "--where=env=test"],
                       [self.up, "\u2014except", "db1"], [self.up, " --to", "web1"], [self.up, "--to web1"],
                       ["--to", "db*", self.up, "--where=env=staging"], [self.up, "--where=id=5"],
-                      ["--chdir", "--to=web1", self.up],
+                      ["--to", "web1", self.up, "--dry-run"], ["--chdir", "--to=web1", self.up],
                       ["--except", "db1", "db2", "true"],
                       ["--dry-run", "--except", "db1", "db2", "true"],
                       *(["--script", self.up, *line.split()] for line in (
@@ -54,9 +54,8 @@ class CommandLine(RunCase):
         self.assertEqual(self.a.call("runs")["runs"], [])
 
     def test_arguments_that_change_no_target_reach_the_command(self):
-        for line, said in (("--to web1 UP --dry-run", "--dry-run"), ("--to web1 UP -to 5 db1", "-to 5 db1"),
+        for line, said in (("--to web1 -- UP --dry-run", "--dry-run"), ("--to web1 UP -to 5 db1", "-to 5 db1"),
                            ("--to web1 -- UP --where=env=prod", "--where=env=prod"),
-                           ("--to web1 UP --where=id=5", "--where=id=5"),
                            ("--to env=test --except db2 UP web1", "web1"),
                            ("--script UP --to web1 now db1", "now db1"), ("--script UP --to web1 web1", "web1"),
                            ("--script UP --to env=test --except db2 db1", "db1"),
