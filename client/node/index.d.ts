@@ -418,7 +418,7 @@ export interface Client {
   /**
    * Like publish(), but it copies the message into a buffer, which is sent in order at the end of this turn of the
    * event loop. Await it: it waits while the daemon has not answered for 16,384 messages or 8 MiB. What goes wrong
-   * later is a warning, and is thrown by flush() or close(). No message is sent twice.
+   * later is a warning, and is thrown by flush() or close(), or else makes the exit code 1. No message is sent twice.
    */
   post(topic: string, payload: Payload, options?: Omit<PublishOptions, "signal">): Promise<void>;
   /** In a pattern, * matches any run of characters and ? matches one. The signal also ends the loop. */

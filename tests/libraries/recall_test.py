@@ -274,7 +274,8 @@ class Celery(Table):
     def start_pool(self, pool, task, *options):
         self.begin()
         self.task = task
-        self.app = self.enterContext(celery.Celery(broker=f"hearsay://{self.other.folder}/api"))
+        self.app = self.enterContext(celery.Celery(broker=f"hearsay://{self.other.folder}/api",
+                                                   broker_transport_options={"prefix": "kombu"}))
         self.start([sys.executable, "-m", "celery", "--quiet", "-A", "support.celery_app", "worker", "--queues", "work",
                     "--pool", pool, "--concurrency", "1", "--include", "libraries.celery_tasks", "--without-mingle",
                     *options])

@@ -6,7 +6,7 @@ import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from ._errors import Refused
+from ._errors import Error, Refused
 from ._outbox import _ANSWERED, _TAKEN, _head_of, _Outbox, _plain_head_of
 from ._protocol import _bytes_of, _check_size, _headers, _parts_of, _request_of, _selection, _topic, _words
 from ._records import Enqueued, Kept, Value, _kept_of, _value_of
@@ -86,7 +86,7 @@ class _Operations:
         waiting.
 
         What goes wrong later is logged, and raised by flush() or close(). A program that ends without them still waits
-        for its messages, unless a signal or os._exit() ends it.
+        for its messages, and exits with 120 if one has failed, unless a signal or os._exit() ends it.
         """
         data = _bytes_of(payload)
         _check_size(data)
@@ -152,30 +152,31 @@ class _Operations:
                            lifetime: Duration | None = None, wait: bool = True,
                            headers: Mapping[str, str] | None = None, delay: Duration | None = None,
                            copies: int | None = None, queue: str | None = None,
-                           job_key: str | None = None) -> list[str | None]:
+                           job_key: str | None = None) -> list[str]:
         """Publishes many messages of one topic, with the same options, at little cost.
 
-        Returns one id for each, None where it was refused; raises Refused when all were. With a `job_key`, none
-        is published after one that was refused.
+        Returns their ids. If one is refused, this stops and raises Refused, whose `ids` say which were published. With
+        a `job_key`, none is published after one that was refused. An error is `retryable` only if none was published.
         """
         if isinstance(payloads, (str, bytes, bytearray, memoryview)):
             raise TypeError("publish_many() takes a list of payloads, not "
                             f"{type(payloads).__name__}; publish() takes one")
-        ids: list[str | None] = []
-        refusal: Refused | None = None
-        for part in _parts_of([_bytes_of(payload) for payload in payloads]):
-            if refusal and job_key is not None:
-                ids += [None] * len(part)
-                continue
-            try:
+        messages = [_bytes_of(payload) for payload in payloads]
+        ids: list[str] = []
+        try:
+            for part in _parts_of(messages):
                 reply = await self._call("publish", b"".join(part), topic=_topic(topic), sizes=list(map(len, part)),
                                          lifetime=lifetime, wait=None if wait else False, **_headers(headers),
                                          **_job_keys(delay, None, copies, queue, job_key))
-            except Refused as error:
-                reply, refusal = error._reply, refusal or error
-            ids += reply.get("messages", [None] * len(part))
-        if refusal and not any(ids):
-            raise refusal
+                ids += reply["messages"]
+        except Error as error:
+            answered = [*ids, *(error._reply.get("messages", ()) if isinstance(error, Refused) else ())]
+            if isinstance(error, Refused):
+                error.ids = answered + [None] * (len(messages) - len(answered))
+            if published := sum(map(bool, answered)):
+                error.retryable = False  # a retry would publish those again
+                error.args = (f"{error} (after {published} of {len(messages)} messages were published)",)
+            raise
         return ids
 
     async def kept(self, *topics: str, message: str | None = None, payloads: bool = False) -> list[Kept]:

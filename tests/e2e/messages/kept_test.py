@@ -95,8 +95,9 @@ class Kept(KeptCase):
         a, b = self.network_of("a", "b")
         self.refused("payload_too_large", keep, a, bytes(65537))
         self.refused("bad_lifetime", keep, a, b"", lifetime=30 * DAY + 1)
-        with hearsay.Client(str(a.folder / "api")) as client:
-            ids = client.publish_many("script", ["x"] * 1200, lifetime=7 * DAY)
+        with hearsay.Client(str(a.folder / "api")) as client, self.assertRaises(hearsay.Refused) as refused:
+            client.publish_many("script", ["x"] * 1200, lifetime=7 * DAY)
+        ids = refused.exception.ids
         self.assertEqual(ids.index(None), 1024)
         self.refused("kept_share_full", keep, a, b"")
         keep(a, b"brief", lifetime=3600)
