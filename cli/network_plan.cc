@@ -7,6 +7,7 @@
 
 #include "api/rules.h"
 #include "api/status.h"
+#include "cli/backup/queue_settings.h"
 #include "cli/shared/sending.h"
 #include "config/text/hint.h"
 
@@ -41,29 +42,10 @@ std::string table_of_queue(const api::Queue& queue) {
                       queue.max_running, queue.max_rate.per_day, queue.is_keyed});
 }
 
-void create_planned(Visit& visit, const config::NetworkPlan::Queue& queue) {
-    const Json name{{"queue", queue.name}};
-    Json created = name;
-    created["topics"] = queue.topics;
-    if (queue.max_jobs != 0) created["max_jobs"] = queue.max_jobs;
-    if (queue.max_bytes != 0) created["max_bytes"] = queue.max_bytes;
-    if (queue.expires_seconds != 0) created["expires"] = queue.expires_seconds;
-    if (queue.max_running != 0) created["max_running"] = queue.max_running;
-    if (queue.max_rate_per_day != 0)
-        created["max_rate"] = api::JobRate{queue.max_rate_per_day}.per_second();
-    if (queue.is_keyed) created["keyed"] = true;
-    visit.ask("queue.create", created);
-    Json fixed = name;
-    if (queue.has_fixed_topics) fixed["topics"] = queue.topics;
-    if (queue.attempts != 0) fixed["attempts"] = queue.attempts;
-    if (fixed != name) visit.ask("queue.set", fixed);
-    if (queue.is_paused) visit.ask("queue.pause", name);
-}
-
 std::string how_to_bring_jobs() {
     const std::string command = config::hint::sudo() + "hearsay ";
-    return "after the move run `" + command + "backup FILE`, then `" + command +
-           "queue import FILE`.\n";
+    return "after the move run `" + command + "backup --this-host-only FILE`, then `" + command +
+           "queue import --yes FILE`.\n";
 }
 
 }  // namespace
@@ -140,7 +122,7 @@ std::string create_planned_queues(Visit& visit, const config::NetworkPlan& plan)
     std::string problems;
     for (const config::NetworkPlan::Queue& queue : plan.queues) {
         try {
-            create_planned(visit, queue);
+            create_saved_queue(visit, queue);
         } catch (const Stop& stop) {
             problems += "\n  " + printable(queue.name) + ": " + stop.text;
         }

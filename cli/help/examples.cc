@@ -58,8 +58,8 @@ hearsay ping web1 --count 1)"},
 # Show the tags of this host
 hearsay tags)"},
     {"tags set", R"(
-# Set two tags, and keep them across restarts
-hearsay tags set env=prod rack=7 --persist)"},
+# Set two tags, which last across restarts
+hearsay tags set env=prod rack=7)"},
     {"tags remove", R"(
 # Remove the tag rack=7
 hearsay tags remove rack)"},

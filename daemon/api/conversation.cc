@@ -51,7 +51,6 @@ bool leaves_no_state(const ApiOperation& op) {
 
 // Whether the request promises anything that outlasts a restart.
 bool promises_to_save(const ApiRequest& request) {
-    if (request.op->name == "tags.set") return request.value_or("persist", false);
     return !request.value_or("while_connected", false) &&
            (request.op->name == "withdraw" || right_for(request) != ApiRight::inspect);
 }

@@ -1,4 +1,4 @@
-"""Work that stands still is named, and no exit code of `check` changes for it."""
+"""Work that stands still is named, and no exit code of `check` changes for it until messages expire."""
 import signal
 import threading
 
@@ -86,7 +86,7 @@ class Stalled(JobsCase):
             self.assertRegex(listed, r"durable:billing +orders/\* +0 +0 +5 .* ended, absent\n")
             self.assertRegex(listed, r"durable:nightly .* ended\n")
             self.assertEqual(listed.count("durable:"), 2, listed)
-            self.assert_checks_pass(a)
+            self.assertRegex(a.command("check").stdout, "^WARNING")
             self.restart(a)
 
         # Looking has moved no place.
@@ -101,6 +101,8 @@ class Stalled(JobsCase):
         self.assertEqual(stalled(a), [])
         self.calendar.skip(hours=3 / 60)
         self.assertIn("less than half of its lifetime left", eventually(lambda: stalled(a), "the finding")[0])
+        self.assertEqual([each.get("advice") for each in a.call("status")["findings"]
+                          if each["code"] == "stalled_subscription"], [True])
         self.assertEqual(a.command("subscribe", "orders", "--follow=billing", "--count", "1", "--raw").stdout, "1")
         self.assertEqual(stalled(a), [])
 

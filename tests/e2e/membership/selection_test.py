@@ -130,7 +130,6 @@ class Selection(Case):
     def test_persistent_tags(self):
         host = self.daemon("web1").start()
         self.assertEqual(host.command("tags", "set", "--persist", "role=web", "zone=a b").stderr, "")
-        self.assertIn("--persist", host.command("tags", "set", "load=high").stderr)
         host.stop(signal.SIGKILL)
         self.assertEqual(host.start().call("tags")["tags"], {"role": "web", "zone": "a b"})
         host.command("tags", "remove", "zone")

@@ -146,7 +146,7 @@ class Verbs(HandlersCase):
         await_holders(a)
         self.publish(a, "1")
         await_counts(b, waiting=1)
-        self.assertRegex(self.do(a, "network", "leave"), r"warning: .*\bq\b")
+        self.assertRegex(self.do(a, "network", "leave", "--yes"), "The jobs of the queue q stay behind")
         eventually(lambda: b.members()["a"]["state"] == "left", "a to leave")
         self.assertRegex(self.do(b, "forget", "a"), r"warning: .*\bq\b")
 

@@ -205,13 +205,12 @@ TEST_CASE("a host without hearsay-handlers says why it takes no run", "[selectio
     CHECK(f.target.published.at(1).payload.empty());
 }
 
-TEST_CASE("only tags that were set to persist are stored, until they are removed", "[selection]") {
+TEST_CASE("tags are stored until they are removed", "[selection]") {
     SelectionFixture f;
     f.target.node_tags = f.target.configuration.node.tags = {{"site", "a"}};
-    f.request("tags.set", R"("tags":["load=high"])");
-    CHECK(f.request("tags.set", R"("tags":["role=web"],"persist":true)")["persistent"] ==
+    CHECK(f.request("tags.set", R"("tags":["role=web"])")["persistent"] ==
           Json{{"role", "web"}});
-    CHECK(f.request("tags.remove", R"("tags":["site"],"persist":true)")["error"]["code"] ==
+    CHECK(f.request("tags.remove", R"("tags":["site"])")["error"]["code"] ==
           "bad_tag");
     f.request("tags.set", R"("tags":["site=b"],"persist":true)");
     CHECK(f.target.stored_tags.size() == 2);
