@@ -37,7 +37,7 @@ std::string token_is_seen() {
 
 void group_verbs(CLI::App& app) {
     constexpr std::pair<const char*, const char*> kGroups[] = {
-        {"Monitoring", "status top clients doctor metrics check"},
+        {"Monitoring", "status top clients doctor console metrics check"},
         {"Membership", "members links ping tags events network connect disconnect forget wait"},
         {"Messaging", "publish subscribe queue queues groups kept withdraw ask answer"},
         {"Remote execution", "run handlers"},
@@ -107,6 +107,7 @@ void build(CLI::App& app, Globals& globals) {
     add_prepare_image(app, globals);
     add_doctor(app, globals);
     add_handlers(app, globals);
+    add_console(app, globals);
     add_metrics(app, globals);
     add_wait(app, globals);
     add_check(app, globals);

@@ -378,12 +378,12 @@ hearsay_code hearsay_run(hearsay_client* handle, const char* const* words, size_
  * counts, which selects some of them. */
 hearsay_code hearsay_run_results(hearsay_client* handle, const char* run_id,
                                  const hearsay_run_options* options);
-/* hearsay_run() with the command and its output sealed. `options->to` is needed, as of
- * hearsay_publish_sealed(). */
+/* hearsay_run() for a secret: no host logs the command's arguments, and only this host gets the
+ * results. `options->to` is needed, as of hearsay_publish_sealed(). */
 hearsay_code hearsay_run_sealed(hearsay_client* handle, const char* const* words, size_t count,
                                 const hearsay_run_options* options, char* run_id);
-/* hearsay_run_results() finds a sealed run too, but may first send its id in plain text. This does
- * not, and needs `options->to` unless the run is kept. */
+/* hearsay_run_results(), which finds a sealed run too, with `options->to` as of
+ * hearsay_publish_sealed(). That is needed unless the run is kept. */
 hearsay_code hearsay_run_results_sealed(hearsay_client* handle, const char* run_id,
                                         const hearsay_run_options* options);
 /* The next host whose status has changed. Waits `wait_ms` at most (negative: for ever), then

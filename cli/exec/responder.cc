@@ -29,7 +29,6 @@ void send_reply(Client& client, const std::string& question, const std::string& 
 
 os::Job job_that_replies(Client& client, const hearsay_item& question, const std::string& command) {
     const auto output = std::make_shared<std::string>();
-    const auto errors = std::make_shared<std::string>();
     os::Job job = platform::job_for_message(question);
     std::erase_if(job.environment,  // it is not told of questions
                   [](const auto& variable) { return variable.first == "HEARSAY_HOPS"; });
@@ -37,16 +36,16 @@ os::Job job_that_replies(Client& client, const hearsay_item& question, const std
     job.on_output = [output](std::string_view more) {
         return (*output += more).size() <= kPayloadSizeMax;
     };
-    job.on_errors = [errors](std::string_view more) {
-        return (*errors += more).size() <= kPayloadSizeMax;
+    // Standard error is for this host's operator, and may quote a password.
+    job.on_errors = [](std::string_view more) {
+        std::fwrite(more.data(), 1, more.size(), stderr);
+        return true;
     };
     job.on_end = [=, &client, id = std::string(question.id)](const os::JobEnd& end) {
-        std::fwrite(errors->data(), 1, errors->size(), stderr);
         if (output->size() > kPayloadSizeMax)
             return send_reply(client, id, "the answer is larger than 1048576 bytes (1 MiB)", true);
         if (end.failure.empty()) return send_reply(client, id, *output, false);
-        const std::string said = (*output + *errors).substr(0, kPayloadSizeMax);
-        send_reply(client, id, said.empty() ? command + " " + end.failure : said, true);
+        send_reply(client, id, output->empty() ? command + " " + end.failure : *output, true);
     };
     return job;
 }

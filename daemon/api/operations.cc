@@ -1,6 +1,7 @@
 #include "daemon/api/operations.h"
 
 #include "api/names.h"
+#include "daemon/api/answers/console.h"
 #include "daemon/api/answers/health.h"
 #include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/rights.h"
@@ -330,6 +331,9 @@ ApiOperations api_operations() {
         {"links", inspect, {answer_links}},
         {"clients", inspect, by_channel<list_clients>()},
         {"client.name", inspect, by_channel<name_client>()},
+        // A link gives no more than its user may read.
+        {"console.link", inspect, {answer_console_link}},
+        {"console.view", inspect, by_channel<answer_console_view>()},
         {"key", inspect, {answer_key}},
         {"topics", inspect, {answer_topics}},
         {"config.show", inspect, {answer_config}},

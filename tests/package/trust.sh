@@ -61,7 +61,7 @@ service_accounts() {
     done
     check "a: sharing works all the same" wait_for 30 as a ann 'hearsay share /etc/os-release --as plain'
     check "b: anybody reads a plain share" as b ann 'cmp /etc/os-release /var/lib/hearsay-files/plain'
-    check "a: a run is kept for later" says "$marker" on_root a "hearsay run --to b --later 2h -- echo $marker"
+    check "a: a run is kept for later" says "$marker" on_root a "hearsay run --to @db --later 2h -- echo $marker"
     check "a: root reads it" soon sees_later_run root
     check "a: _hearsay-web gets neither its command nor its output" lists_later_run_without_text _hearsay-web
     for unit in hearsay-web hearsay-files; do

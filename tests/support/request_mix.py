@@ -103,6 +103,8 @@ class Requests:
             "runs": lambda _: {"payloads": True},
             "clients": lambda _: {"local": pick([True, False])},
             "client.name": lambda _: {"name": "careless"},
+            "console.link": lambda _: {},
+            "console.view": lambda _: {"key": "unknown"},
             "tags.set": lambda _: {"tags": ["a=1"]},
             "tags.remove": lambda _: {"tags": ["a"]},
             "member.ping": lambda _: {"member": "other"},

@@ -91,7 +91,10 @@ class LostHosts:
         self.keeps_ports = True
         beta, = self.hosts("beta")
         self.switch_off(beta)
-        self.assertEqual(self.states("--to", "beta", "--later", "7d", *self.script("echo $HOST >> $OUT")),
+        self.assertEqual(self.states("--to", "beta", "--later", "7d", *self.script("echo sealed >> $OUT")),
+                         (1, {"beta": "later"}))
+        sealed = self.last_run()
+        self.assertEqual(self.states("--to", "kind=web", "--later", "7d", *self.script("echo $HOST >> $OUT")),
                          (1, {"beta": "later"}))
         queued = self.last_run()
         key = self.reinstall(beta, self.a.call("network.token")["token"])
@@ -104,12 +107,14 @@ class LostHosts:
         self.a.call("network.accept", member=key)
         eventually(lambda: self.written() == ["beta"], "the order to pass to the new key")
         eventually(lambda: self.states("--results", queued)[0] == 0, "its result to count")
+        code, states = self.states("--results", sealed)
+        self.assertEqual((code, list(states.values()), self.written()), (1, ["skipped"], ["beta"]))
 
     def test_an_invited_namesake_replaces_an_offline_host_only_when_a_person_says_so(self):
         beta, = self.hosts("beta")
         self.assertEqual(self.a.command("network", "token", "--new").returncode, 0)
         self.switch_off(beta)
-        self.states("--to", "beta", "--later", "7d", *self.script("echo $HOST >> $OUT"))
+        self.states("--to", "kind=web", "--later", "7d", *self.script("echo $HOST >> $OUT"))
         queued = self.last_run()
         key = self.reinstall(beta, self.a.call("network.token")["token"])  # another port, so another machine
         eventually(lambda: any(one["id"] == key and one["listed_name"] for one in beta.call("network.rules")["hosts"]),

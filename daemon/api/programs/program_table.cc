@@ -81,7 +81,7 @@ api::Client listing_of(const AbsentReader& reader) {
     return listed;
 }
 
-// The console shows the errors of queues' jobs, and no other text of a program.
+// A link to the console opens the errors of queues' jobs, and no other text of a program.
 bool may_see_error(const Caller* caller, const api::Client& client, std::string_view topic) {
     if (caller == nullptr) return false;
     return client.queue.empty() ? caller->may(ApiRight::read, topic)

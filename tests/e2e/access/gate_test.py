@@ -216,7 +216,9 @@ class Gate(GateCase):
                                    for job in self.admin.call("queue.jobs", queue="listing")["jobs"])
         for name, (op, keys) in ERROR_SOURCES.items():
             seen[name] = self.read(op, **keys)
-        seen["console"], seen["metric"] = (self.web.get(path)[1].encode() for path in ("/state", "/metrics"))
+        key = call_as(USER, self.receiver, "console.link")["key"]
+        seen["console"] = self.web.get("/state", Hearsay_Key=key)[1].encode()
+        seen["metric"] = "".join(self.web.get(path)[1] for path in ("/state", "/metrics")).encode()
         seen["log"] = "".join(host.log for host in self.daemons).encode()
         return {way for way, data in seen.items() if places_with(self.markers[way], {way: data})}
 

@@ -36,6 +36,8 @@ OPERATIONS = [
     ("member.ping", {"member": "beta"}, ""),
     ("clients", {}, ""),
     ("client.name", {"name": "test"}, ""),
+    ("console.link", {}, ""),
+    ("console.view", {}, ""),
     ("connect", {"address": "<beta_address>"}, ""),
     ("health.report", {"name": "files"}, ""),
     ("publish", {"topic": "t", "payload": b"x"}, ""),
