@@ -143,7 +143,7 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     const std::string name =
         typed_file_name(options.name.empty() ? last_name_in(options.path) : options.name);
     const Recipients recipients =
-        options.is_sealed ? resolve_recipients(visit, options.to, true) : Recipients();
+        options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     if (recipients.size() > files::kRecipientsMax)
         throw Stop{kExitRefused, "--to selects " + std::to_string(recipients.size()) +
                                      " hosts, and a sealed share is for at most " +
@@ -151,8 +151,6 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
                                      ": share it with fewer hosts at a time"};
     std::vector<std::string> to = options.is_sealed ? keys_of(recipients) : options.to;
     if (options.is_sealed) std::ranges::sort(to);
-    if (options.is_dry_run && is_narrowed(to))
-        refuse_mistake(select_hosts(visit, to, true).mistake);
     if (options.is_dry_run) return print_selection(visit, to, options.is_json, true);
     FilesDesk desk(visit.client());
     const std::string own_key = visit.ask("key").at("node");
@@ -227,23 +225,45 @@ void share_file(Visit& visit, const ShareOptions& options, Milliseconds lifetime
     }
 }
 
-bool remove_file(Visit& visit, const FilesOptions& options, std::string name) {
+Stop no_such_file(const std::string& name) {
+    return {kExitRefused,
+            "no file \"" + printable(name) + "\" is here; `hearsay files` shows their names"};
+}
+
+// The name of a shared file, which may be typed as its path.
+std::string name_to_remove(Visit& visit, std::string name) {
     if (name.ends_with('/')) name.pop_back();
     const std::string folder = platform::config_in_force(visit.client()).files.folder + "/";
     if (name.starts_with(folder)) name.erase(0, folder.size());
-    const Stop unknown{kExitRefused, "no file \"" + printable(name) +
-                                         "\" is here; `hearsay files` shows their names"};
-    if (name.empty() || name.find('/') != name.npos) throw unknown;
+    if (name.empty() || name.find('/') != name.npos) throw no_such_file(name);
+    return typed_file_name(name);
+}
+
+// Checks every name before the first file is removed. Other hosts may have a file that is not here.
+std::vector<std::string> names_to_remove(Visit& visit, const FilesOptions& options) {
+    std::vector<std::string> names;
+    for (const std::string& typed : options.remove) names.push_back(name_to_remove(visit, typed));
+    if (options.is_everywhere || names.size() == 1) return names;
+    const Json list = FilesDesk(visit.client()).ask({{"op", "list"}});
+    for (const std::string& name : names) {
+        const auto has_name = [&](const Json& file) { return file.value("name", "") == name; };
+        if (std::none_of(list.at("files").begin(), list.at("files").end(), has_name))
+            throw no_such_file(name);
+    }
+    return names;
+}
+
+bool remove_file(Visit& visit, const FilesOptions& options, const std::string& name) {
     const std::string own_key = visit.ask("key").at("node");
     FilesDesk desk(visit.client());
     const Json words = desk.ask({{"op", "remove"},
-                                 {"name", typed_file_name(name)},
+                                 {"name", name},
                                  {"host", own_key},
                                  {"everywhere", options.is_everywhere},
                                  {"ticket", desk_ticket(visit.client(), own_key)}});
     Json offer = words.at("offer");
     const Json& old = words.at("replaces");
-    if (old.is_null() && !options.is_everywhere) throw unknown;
+    if (old.is_null() && !options.is_everywhere) throw no_such_file(name);
     if (old.is_null() && !is_sealed(offer))
         std::fprintf(stderr,
                      "hearsay: no file \"%s\" is here; other hosts remove only a file with exactly "
@@ -357,7 +377,7 @@ void add_files(CLI::App& app, Globals& globals) {
         with_files(globals, [&](Visit& visit) {
             if (chosen.remove.empty()) return list_files(visit, globals, chosen.is_json);
             bool is_complete = true;
-            for (const std::string& name : chosen.remove)
+            for (const std::string& name : names_to_remove(visit, chosen))
                 is_complete = remove_file(visit, chosen, name) && is_complete;
             if (!is_complete) throw Stop{kExitRefused, ""};
         });

@@ -111,11 +111,9 @@ void start_run(const Globals& globals, const RunOptions& options, const Selectio
     refuse_hosts_in_command(globals, tail, options.to, !script.empty());
     if (options.is_dry_run) {
         Visit visit(globals);
-        if (!options.is_sealed)
-            refuse_mistake(select_hosts(visit, options.to, !options.later.empty()).mistake);
         return print_selection(
             visit,
-            options.is_sealed ? keys_of(resolve_recipients(visit, options.to, true)) : options.to,
+            options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
             options.is_json, !options.later.empty());
     }
     if (script.empty())

@@ -93,7 +93,7 @@ bool Arrival::ask_hosts(const std::vector<std::string>& to, std::map<std::string
         if (is_sealed_)
             client.ask_sealed(api::kOffersTopic, about_.dump(), to, 5000);
         else
-            client.ask(api::kOffersTopic, about_.dump(), to, 5000);
+            client.ask(api::kOffersTopic, about_.dump(), HostSelection::or_all(to), 5000);
     } catch (const Error& error) {
         if (error.name() == "no_such_member" || error.name() == "bad_recipient") return false;
         if (!about_.contains("message") ||

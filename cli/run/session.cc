@@ -114,8 +114,10 @@ private:
             plan.on_output = request_.is_live ? LiveOutput::on_output : nullptr;
             plan.context = &live_;
             id_ = request_.needs
-                      ? client.run_with_files(request_.command, request_.to, plan, *request_.needs)
-                      : client.run_planned(request_.command, request_.to, plan);
+                      ? client.run_with_files(request_.command, HostSelection::or_all(request_.to),
+                                              plan, *request_.needs)
+                      : client.run_planned(request_.command, HostSelection::or_all(request_.to),
+                                           plan);
             live_.set_run(id_);
             return;
         }

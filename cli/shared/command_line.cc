@@ -125,13 +125,4 @@ SelectionTail selection_tail(const std::vector<std::string>& words, const CLI::A
     return tail;
 }
 
-bool follows_exception(const std::vector<std::string>& words, const std::string& operand) {
-    for (std::size_t i = 0; i < words.size() && words[i] != "--"; ++i) {
-        if (!words[i].starts_with("--except")) continue;
-        const std::size_t next = i + (words[i].find('=') == std::string::npos ? 2 : 1);
-        if (next < words.size() && words[next] == operand) return true;
-    }
-    return false;
-}
-
 }  // namespace hearsay::client

@@ -39,7 +39,4 @@ struct SelectionTail {
 };
 SelectionTail selection_tail(const std::vector<std::string>& words, const CLI::App& verb);
 
-// Whether `operand` stands directly behind the value of an exception, with no `--` before it.
-bool follows_exception(const std::vector<std::string>& words, const std::string& operand);
-
 }  // namespace hearsay::client

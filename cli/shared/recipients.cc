@@ -20,11 +20,8 @@ bool add_if_members(Visit& visit, const std::vector<std::string>& keys, Recipien
 
 }  // namespace
 
-Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to,
-                              bool changes_hosts) {
-    auto reply = visit.ask<api::Recipients>(selection_json(to));
-    if (changes_hosts) refuse_mistake(reply.mistake);
-    return std::move(reply.hosts);
+Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to) {
+    return visit.ask<api::Recipients>(selection_json(to)).hosts;
 }
 
 Recipients remaining_recipients(Visit& visit, const std::vector<std::string>& keys) {

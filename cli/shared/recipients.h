@@ -12,9 +12,7 @@ using api::Recipient;
 using Recipients = std::vector<Recipient>;
 
 // The hosts that the words of --to select now. Never empty.
-// `changes_hosts`: see refuse_mistake().
-Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to,
-                              bool changes_hosts = false);
+Recipients resolve_recipients(Visit& visit, const std::vector<std::string>& to);
 // Those of `keys` that can still be sealed to. Warns of the others: banned or forgotten hosts.
 Recipients remaining_recipients(Visit& visit, const std::vector<std::string>& keys);
 

@@ -253,13 +253,11 @@ class Selections:
         beta, _ = self.hosts("db1", "db2")
         beta.call("tags.set", tags=["env=prod", "rack=11", "maintenance=no"])
         eventually(lambda: "env" in self.a.members()["db1"]["tags"], "the tags")
-        for typed, meant in (("env=prd", "env=prod"), ("env=Prod", "env=prod"), ("evn=prod", "env=prod"),
-                             ("env=prod ", "env=prod"), ("bd1*", "db1*")):
+        for typed in ("env=prd", "env=Prod", "evn=prod", "env=prod ", "bd1*", "maintenance=yes", "rack=12"):
             done = self.on_web(*self.excepting(typed), *self.script("echo $HOST >> $OUT"))
             self.assertEqual((done.returncode, self.written()), (1, []), typed)
-            self.assertIn(f'did you mean "{meant}"', done.stderr)
-        for typed in ("maintenance=yes", "rack=12", "db3*"):
-            self.assertEqual(self.on_web(*self.excepting(typed), "true").returncode, 0, typed)
+            self.assertIn(f"--except-exactly '{typed}'", done.stderr)
+        self.assertEqual(self.on_web(*2 * self.excepting("maintenance=yes"), "true").returncode, 0)
 
     def excepting(self, word):
         return ["--except", word]

@@ -33,8 +33,6 @@ class Run(Iterator[Result]):
 
     def __init__(self, run_id: str, to: str | Iterable[str] | None, path: str | None, sealed: bool = False) -> None:
         words = _to_words(to, sealed)
-        if words == []:
-            raise ValueError("`to` is empty; None is all hosts")
         self.id = run_id
         self._path = path
         self._plan = _Plan(words or [], sealed)

@@ -57,8 +57,8 @@ AuditEntry entry_of_offer(std::string_view offer, bool is_sealed) {
 AuditEntry AuditEntry::of(const ApiRequest& request) {
     AuditEntry entry(request.op->name);
     for (const std::string_view key :
-         {"step", "member", "name", "group", "queue", "state", "topic", "topics", "key", "keys",
-          "roles", "tags", "address", "message"}) {
+         {"step", "member", "members", "name", "group", "queue", "state", "topic", "topics", "key",
+          "keys", "roles", "tags", "address", "message"}) {
         if (const auto* const text = request.find<std::string>(key)) entry.add(key, *text);
         if (const auto* const list = request.find<std::vector<std::string>>(key))
             entry.add(key, *list);

@@ -210,6 +210,10 @@ std::optional<ApiProblem> check_api_request(const ApiRequest& request) {
         if ((key.is_needed || (request.op->is_sealed && key.name == "to")) &&
             !has_key(request, key.name))
             return bad(std::string(request.op->name) + " needs \"" + std::string(key.name) + "\"");
+    // A list that has turned out empty must not select every host. Sealing has its own refusal.
+    if (const auto* const to = request.find<api::Texts>("to");
+        to != nullptr && to->empty() && request.op->takes("except") && !request.op->is_sealed)
+        return bad(R"("to" is empty; leave it out to select all hosts)");
     const bool takes_one = request.op->payloads == ApiOperation::Payloads::one;
     if (takes_one && (request.has_sizes || request.sizes.size() != 1))
         return bad(std::string(request.op->name) + " needs \"size\", the bytes of its payload");

@@ -117,7 +117,7 @@ class Asking(Verbs):
         self.assertEqual(sorted(result.stdout.splitlines()), ["beta: yes", "gamma: yes"])
         nobody = alpha.command("ask", "load", "--to", "role=db")
         self.assertEqual((nobody.returncode, nobody.stderr),
-                         (1, "hearsay: no live host matches role=db\n"))
+                         (1, "hearsay: no host matches role=db; `hearsay members` shows names and tags\n"))
         wrong = alpha.command("ask", "load", "--to", "delta")
         self.assertEqual((wrong.returncode, len(wrong.stderr.splitlines())), (1, 1))
         with beta.api() as at_beta, gamma.api() as at_gamma:

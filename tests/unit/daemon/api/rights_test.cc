@@ -592,7 +592,7 @@ TEST_CASE("a run is logged once for each host, and without its arguments", "[aud
     send("ask", "hearsay/run", {"db1"}, order);
     send("ask", "hearsay/run", {"db1", "db2"}, order);
     send("ask", "hearsay/run", {"db1"}, "{\"step\":\"stop\",\"run\":\"abcdef\"}\n");
-    send("publish", "hearsay/files", Json::array(), R"({"a":{"name":"b"},"name":"lab.img"})");
+    send("publish", "hearsay/files", nullptr, R"({"a":{"name":"b"},"name":"lab.img"})");
     send("publish", "hearsay/files", {"db1"}, R"({"name":"lab.img","remove":true})");
     const std::string who = "user=ann uid=1000 pid=4711 op=";
     CHECK(f.audit ==
