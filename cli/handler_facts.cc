@@ -49,10 +49,6 @@ std::vector<Finding> handler_findings(const std::string& folder) {
         for (const config::Problem& problem : file.mistakes())
             found.push_back(
                 {"handler", config::to_text(problem), {"hearsay config check " + file.file}, true});
-        for (const config::Problem& doubt : file.doubts)
-            if (doubt.file.empty())  // not about its text, but about who can write it
-                found.push_back(
-                    {"handler", doubt.what, {"namei -l " + shell_word(file.file)}, true});
         for (const config::Handler& handler : file.handlers)
             for (Finding& one : problems_of_host(handler))
                 if (file.problems.empty()) found.push_back(std::move(one));

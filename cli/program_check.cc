@@ -69,8 +69,10 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
     const bool is_privileged = config::is_privileged_user(command.user) && !path.empty();
     for (const std::string& file : {path, config::script_of(command.words)})
         if (is_privileged && !file.empty())
-            for (const std::string& writer : config::other_writers_of(file))
+            for (const std::string& writer : config::other_writers_of(file)) {
                 add(writer, "namei -l " + shell_word(file));
+                found.back().is_note = false;  // the service suspends the file
+            }
     struct stat about {};
     if (stat(path.c_str(), &about) != 0) {
         std::string text =

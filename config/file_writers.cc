@@ -136,12 +136,11 @@ std::vector<std::string> other_writers_of(const std::string& path) {
     return WriterSearch(is_read_by_root ? 0 : geteuid()).run(whole);
 }
 
-void add_writer_doubts(const std::string& file, std::set<std::string>& told,
-                       std::vector<Problem>& doubts) {
-    const std::string folder = std::filesystem::path(file).parent_path();
-    for (const std::string& path : {folder.empty() ? "." : folder, file})
-        for (const std::string& text : other_writers_of(path))
-            if (told.insert(text).second) doubts.push_back({"", 0, 0, "", text});
+void judge_writers(const std::string& file, FileUse use, std::vector<Problem>& problems,
+                   std::vector<Problem>& doubts) {
+    for (std::string& text : other_writers_of(file))
+        (use == FileUse::installed ? problems : doubts)
+            .push_back({file, 0, 0, "", std::move(text)});
 }
 
 std::string script_of(const std::vector<std::string>& words) {

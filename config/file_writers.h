@@ -1,6 +1,5 @@
 #pragma once
 
-#include <set>
 #include <string>
 #include <vector>
 
@@ -9,8 +8,8 @@
 // Who else can decide what a privileged service reads or runs.
 namespace hearsay::config {
 
-// A service refuses a file that everybody may write. In a draft, such as a checkout, that is only a
-// doubt: the file gets its mode when it is installed.
+// A service runs no command from a file that another account than root can write. In a draft, such
+// as a checkout, that is only a doubt: the file gets its owner and mode when it is installed.
 enum class FileUse { installed, draft };
 
 // A sentence, with the command that fixes it, for each way in which another account than root can
@@ -18,9 +17,9 @@ enum class FileUse { installed, draft };
 // the way to it. Outside the system's configuration the account of this process counts as root.
 // A path that does not exist is judged as far as it does.
 std::vector<std::string> other_writers_of(const std::string& path);
-// The same for a file and its directory, but for what is in `told` already.
-void add_writer_doubts(const std::string& file, std::set<std::string>& told,
-                       std::vector<Problem>& doubts);
+// Adds the other writers of a file that names commands to its `problems`, or to a draft's `doubts`.
+void judge_writers(const std::string& file, FileUse use, std::vector<Problem>& problems,
+                   std::vector<Problem>& doubts);
 
 // The script that a command such as ["/bin/sh", "-e", "/opt/job.sh"] gives to its interpreter, if
 // that is an absolute path; else empty.

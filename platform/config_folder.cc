@@ -17,6 +17,8 @@
 namespace hearsay::platform {
 namespace {
 
+constexpr const char* kStaysInUse = ": its last valid version stays in use until it is fixed";
+
 std::string file_name_of(const ConfigFolder::File& file) {
     return std::filesystem::path(file.path).filename();
 }
@@ -49,7 +51,8 @@ ConfigFolder::ConfigFolder(std::string path, const std::string& state, Parser pa
         // Also one that is of no use, so that it is removed with its file.
         Version& version = versions_[file_name_of(copy)];
         if (copy.errors.empty())
-            version = {copy.text, copy.defects.size(), 0, 0, {}, copy.privileged_programs};
+            version = {copy.text,          copy.defects.size(),     0, 0, {},
+                       copy.runs_commands, copy.privileged_programs};
     }
 }
 
@@ -80,11 +83,10 @@ bool ConfigFolder::refresh() {
     // Each time: the folder may be another one by now.
     inotify_add_watch(fd(), path_.c_str(), IN_CLOSE_WRITE | IN_MOVE | IN_DELETE | IN_ATTRIB);
     const auto before = std::exchange(fingerprint_, fingerprint());
-    const std::vector<config::Problem> known = problems_;
-    // A read error may pass without any change to the file.
-    if (before != fingerprint_ || has_unread_) read(!before);
+    if (before != fingerprint_ || needs_rereading_) read(!before);
+    const std::vector<config::Problem> known = std::exchange(problems_, content_problems_);
     const std::vector<std::string> warned = std::exchange(warnings_, content_warnings_);
-    add_writer_warnings();
+    judge_writers();
     const bool has_changed = before != fingerprint_ || problems_ != known || warnings_ != warned;
     if (has_changed) {
         for (const config::Problem& problem : problems_) os::log_warning(config::to_text(problem));
@@ -99,28 +101,37 @@ bool ConfigFolder::refresh() {
 }
 
 // Each time, as the fingerprint covers neither the directories above nor the programs.
-void ConfigFolder::add_writer_warnings() {
-    std::set<std::string> paths{path_};
-    for (const auto& [name, version] : versions_) {
-        paths.insert(std::filesystem::path(path_) / name);
-        paths.insert(version.privileged_programs.begin(), version.privileged_programs.end());
+void ConfigFolder::judge_writers() {
+    for (auto& [name, version] : versions_) {
+        const std::string file = std::filesystem::path(path_) / name;
+        std::vector<std::string> paths = version.privileged_programs;
+        if (version.runs_commands) paths.push_back(file);
+        version.is_suspended = false;
+        for (const std::string& path : paths)
+            for (std::string& text : config::other_writers_of(path)) {
+                version.is_suspended = true;
+                const config::Problem problem{file, 0, 0, "", std::move(text)};
+                if (std::ranges::count(problems_, problem) == 0) problems_.push_back(problem);
+            }
+        if (!version.is_suspended) continue;
+        std::erase(warnings_, file + kStaysInUse);
+        warnings_.push_back(file + ": suspended until that is fixed");
     }
-    for (const std::string& path : paths)
-        for (const std::string& warning : config::other_writers_of(path))
-            if (std::ranges::count(warnings_, warning) == 0) warnings_.push_back(warning);
 }
 
 void ConfigFolder::read(bool is_first) {
-    problems_.clear();
-    has_unread_ = false;
+    content_problems_.clear();
+    needs_rereading_ = false;
     content_warnings_ = config::unread_files_in(path_);
     std::set<std::string> present;
     std::set<std::string> new_texts;
     for (const File& file : parser_(path_)) {
-        problems_.insert(problems_.end(), file.errors.begin(), file.errors.end());
-        problems_.insert(problems_.end(), file.defects.begin(), file.defects.end());
+        for (const auto* const list : {&file.errors, &file.defects})
+            content_problems_.insert(content_problems_.end(), list->begin(), list->end());
         if (file.is_empty) continue;
-        has_unread_ |= file.text.empty();
+        // A read error, or a directory that others can write, may pass without a change to the
+        // file.
+        needs_rereading_ |= file.text.empty() || !config::other_writers_of(file.path).empty();
         if (file.path == path_) return;  // it cannot be listed, so no file is known to be gone
         const std::string name = file_name_of(file);
         present.insert(name);
@@ -141,14 +152,14 @@ void ConfigFolder::take(const File& file, Version& version) {
     if (version.edited_ms == 0) version.edited_ms = written_ms(file.path);
     const bool has_good = !version.text.empty();
     if (!file.errors.empty() || (has_good && file.defects.size() > version.defects)) {
-        content_warnings_.push_back(
-            file.path + (has_good ? ": its last valid version stays in use" : ": left out") +
-            " until it is fixed");
+        content_warnings_.push_back(file.path +
+                                    (has_good ? kStaysInUse : ": left out until it is fixed"));
         return;
     }
     const std::uint64_t edited_ms = std::exchange(version.edited_ms, 0);
     if (file.text != version.text)
         version = {file.text, file.defects.size(), edited_ms, 0, std::nullopt};
+    version.runs_commands = file.runs_commands;
     version.privileged_programs = file.privileged_programs;
 }
 

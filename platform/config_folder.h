@@ -13,7 +13,8 @@ namespace hearsay::platform {
 
 // A folder of TOML files. Of each file its last good version is in force, until another good one
 // replaces it or the file has been missing or empty for a grace time. Copies carry that over a
-// restart.
+// restart. A version that runs commands is suspended while another account than root can write its
+// file, or a program that it runs as root.
 class ConfigFolder {
 public:
     using Clock = std::chrono::steady_clock;
@@ -25,6 +26,7 @@ public:
         // The rest of the file works. But it does not replace a version that has fewer.
         std::vector<config::Problem> defects;
         bool is_empty;  // but for comments
+        bool runs_commands = false;
         std::vector<std::string> privileged_programs = {};  // the paths of what it runs as root
     };
     // A folder that cannot be listed is reported as a file with that error.
@@ -37,7 +39,9 @@ public:
         std::uint64_t since_ms = 0;
         std::uint64_t edited_ms = 0;               // of the first edit after it
         std::optional<Clock::time_point> gone_at;  // set while its file is missing
+        bool runs_commands = false;
         std::vector<std::string> privileged_programs = {};
+        bool is_suspended = false;
     };
 
     // The copies are in `state`/good. Empty: none are kept.
@@ -62,7 +66,7 @@ public:
 private:
     std::string fingerprint() const;
     void read(bool is_first);
-    void add_writer_warnings();
+    void judge_writers();
     void take(const File& file, Version& version);
     void remove_copy(const std::string& name) const;
 
@@ -75,8 +79,10 @@ private:
     std::map<std::string, Version> versions_;
     std::vector<config::Problem> problems_;
     std::vector<std::string> warnings_;
-    std::vector<std::string> content_warnings_;  // those that only read() changes
-    bool has_unread_ = false;
+    // Only read() changes these two.
+    std::vector<config::Problem> content_problems_;
+    std::vector<std::string> content_warnings_;
+    bool needs_rereading_ = false;
     bool is_first_use_ = false;
 };
 

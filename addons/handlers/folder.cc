@@ -10,7 +10,8 @@ namespace {
 std::vector<platform::ConfigFolder::File> parse_folder(const std::string& folder) {
     std::vector<platform::ConfigFolder::File> files;
     for (const config::HandlerFile& file : config::load_handlers(folder)) {
-        files.push_back({file.file, file.text, file.problems, file.dead_words, file.says_nothing});
+        files.push_back(
+            {file.file, file.text, file.problems, file.dead_words, file.says_nothing, true});
         for (const config::Handler& handler : file.handlers) {
             if (handler.run.empty() || !config::is_privileged_user(handler.user)) continue;
             for (const std::string& path : {handler.run[0], config::script_of(handler.run)})
@@ -35,7 +36,8 @@ bool Folder::look() {
         const std::uint64_t since_ms =
             version.since_ms == 0 ? 0 : std::max(version.since_ms, floor_ms);
         for (const config::Handler& handler : config::read_handlers(version.text, name).handlers)
-            handlers_.push_back({handler, since_ms, version.gone_at.has_value()});
+            handlers_.push_back(
+                {handler, since_ms, version.gone_at.has_value() || version.is_suspended});
     }
     return true;
 }

@@ -13,7 +13,7 @@ struct Listed {
     config::Handler handler;
     // When its file was written, if messages may have passed it by since; else 0.
     std::uint64_t since_ms = 0;
-    bool is_missing = false;  // its file has just gone, and may be back in a moment
+    bool is_missing = false;  // its file has just gone, or is suspended, and may be back soon
 };
 
 // The handlers in force, as platform::ConfigFolder has their files.

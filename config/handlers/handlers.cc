@@ -1,7 +1,5 @@
 #include "config/handlers/handlers.h"
 
-#include <sys/stat.h>
-
 #include <algorithm>
 #include <array>
 
@@ -10,7 +8,6 @@
 #include "config/parse.h"
 #include "config/read_files.h"
 #include "config/text/duration.h"
-#include "config/text/hint.h"
 #include "config/text/pattern_doubt.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
@@ -349,20 +346,12 @@ HandlerFile read_handlers(std::string_view text, const std::string& file) {
 
 namespace {
 
-HandlerFile judge(const FileText& file, FileUse use, std::set<std::string>& told) {
+HandlerFile judge(const FileText& file, FileUse use) {
     if (!file.error.empty()) return {file.name, {}, {{file.name, 0, 0, "", file.error}}};
     HandlerFile result = read_handlers(file.text, file.name);
     result.text = file.text;
     if (!file.name.ends_with(".toml")) result.problems.push_back({file.name, 0, 0, "", kNotRead});
-    struct stat about {};
-    if (use == FileUse::installed && stat(file.name.c_str(), &about) == 0 &&
-        (about.st_mode & S_IWOTH) != 0)
-        result.problems.push_back(
-            {file.name, 0, 0, "",
-             "any user can write to it, and so run commands as other users: `" + hint::sudo() +
-                 "chmod o-w " + file.name + "`"});
-    else
-        add_writer_doubts(file.name, told, result.doubts);
+    judge_writers(file.name, use, result.problems, result.doubts);
     return result;
 }
 
@@ -370,14 +359,12 @@ HandlerFile judge(const FileText& file, FileUse use, std::set<std::string>& told
 
 std::vector<HandlerFile> load_handlers(const std::string& folder, FileUse use) {
     std::vector<HandlerFile> files;
-    std::set<std::string> told;
-    for (const FileText& file : read_folder(folder)) files.push_back(judge(file, use, told));
+    for (const FileText& file : read_folder(folder)) files.push_back(judge(file, use));
     return files;
 }
 
-HandlerFile load_handler_file(const std::string& file) {
-    std::set<std::string> told;
-    return judge(read_file(file), FileUse::installed, told);
+HandlerFile load_handler_file(const std::string& file, FileUse use) {
+    return judge(read_file(file), use);
 }
 
 }  // namespace hearsay::config

@@ -58,9 +58,9 @@ bool is_forever(std::string_view text);
 // Whether it can be the key of a host, or as much of one as `hearsay members` shows, or more.
 bool is_key_word(std::string_view word);
 
-// Every file by name. One that everybody may write has a problem; other writers give a doubt.
+// Every file by name. One that another account than root can write has a problem.
 std::vector<HandlerFile> load_handlers(const std::string& folder, FileUse use = FileUse::installed);
-HandlerFile load_handler_file(const std::string& file);
+HandlerFile load_handler_file(const std::string& file, FileUse use = FileUse::installed);
 // As if the text were in `file`.
 HandlerFile read_handlers(std::string_view text, const std::string& file);
 

@@ -163,16 +163,6 @@ std::string complete_service(const std::string& file, Service& service) {
     return std::string("name is missing, and the file's name is not a valid one: ") + kNameRule;
 }
 
-std::string why_unusable(const FileText& file, FileUse use) {
-    if (!file.error.empty()) return file.error;
-    struct stat about {};
-    if (use == FileUse::draft || stat(file.name.c_str(), &about) != 0 ||
-        (about.st_mode & S_IWOTH) == 0)
-        return "";
-    return "any user can write to it, and so run commands as other users: `" + hint::sudo() +
-           "chmod o-w " + file.name + "`";
-}
-
 bool has_secret(const Service& service) {
     const std::string_view url = service.check_url;
     const auto is_secret = [](const std::string& header) {
@@ -184,14 +174,15 @@ bool has_secret(const Service& service) {
            url.find('@') < url.find_first_of("/?", url.find("://") + 3);
 }
 
-ServiceFile read_service(const FileText& file, FileUse use, std::set<std::string>& told) {
-    const std::string why = why_unusable(file, use);
-    if (!why.empty()) return {file.name, {}, {{file.name, 0, 0, "", why}}};
+ServiceFile read_service(const FileText& file, FileUse use) {
+    if (!file.error.empty()) return {file.name, {}, {{file.name, 0, 0, "", file.error}}};
     ServiceFile result = read_service_text(file.text, file.name);
-    add_writer_doubts(file.name, told, result.doubts);
+    // A file without a command gives its writers no account, so it may belong to a chosen one.
     struct stat about {};
-    if (has_secret(result.service) && stat(file.name.c_str(), &about) == 0 &&
-        (about.st_mode & S_IROTH) != 0)
+    stat(file.name.c_str(), &about);
+    if (!result.service.check_command.empty() || (about.st_mode & S_IWOTH) != 0)
+        judge_writers(file.name, use, result.problems, result.doubts);
+    if (has_secret(result.service) && (about.st_mode & S_IROTH) != 0)
         result.doubts.push_back({file.name, 0, 0, "",
                                  "has credentials, and any user can read it: `" + hint::sudo() +
                                      "chmod o-r " + file.name + "`"});
@@ -228,9 +219,8 @@ bool is_service_name(std::string_view name) {
 std::vector<ServiceFile> load_services(const std::string& folder, FileUse use) {
     std::vector<ServiceFile> files;
     std::map<std::string, std::string> file_of;
-    std::set<std::string> told;
     for (const FileText& text : read_folder(folder)) {
-        ServiceFile& file = files.emplace_back(read_service(text, use, told));
+        ServiceFile& file = files.emplace_back(read_service(text, use));
         if (!file.problems.empty()) continue;
         const auto [first, is_new] = file_of.emplace(file.service.name, file.file);
         if (!is_new)
@@ -246,8 +236,7 @@ std::vector<ServiceFile> load_services(const std::string& folder, FileUse use) {
 }
 
 ServiceFile load_service_file(const std::string& file) {
-    std::set<std::string> told;
-    return read_service(read_file(file), FileUse::installed, told);
+    return read_service(read_file(file), FileUse::installed);
 }
 
 }  // namespace hearsay::config

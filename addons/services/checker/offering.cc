@@ -28,6 +28,7 @@ std::vector<ConfigFolder::File> parse_folder(const std::string& folder) {
         files.push_back(
             {file.file, file.text, file.problems, {}, file.says_nothing && !file.text.empty()});
         const std::vector<std::string>& check = file.service.check_command;
+        files.back().runs_commands = !check.empty();
         if (check.empty() || !config::is_privileged_user(file.service.user)) continue;
         const char* const search = Installation::current().is_of_user ? nullptr : os::kSystemPath;
         for (const std::string& path :
@@ -64,7 +65,7 @@ void Offering::advance() {
 void Offering::update_checks() {
     auto before = std::exchange(checks_, {});
     for (const auto& [name, version] : folder_.versions()) {
-        if (version.text.empty()) continue;
+        if (version.text.empty() || version.is_suspended) continue;
         const config::Service service = config::read_service_text(version.text, name).service;
         const std::string key = std::string(api::kServicePrefix) + service.name;
         if (checks_.contains(key)) continue;

@@ -33,7 +33,7 @@ TEST_CASE("the doctor finds what keeps a handler from running") {
           "deploy.toml: there is no program " + program + "y\n");
     CHECK_THAT(write("no such user", program, 0755), Catch::Contains("no user no such user"));
     chmod(file.c_str(), 0666);
-    CHECK_THAT(write("root", program, 0755), Catch::Contains("any user can write to it"));
+    CHECK_THAT(write("root", program, 0755), Catch::Contains("everybody can write " + file));
     chmod(file.c_str(), 0644);
     CHECK(write("root", program, 0755) == "");
 }
