@@ -24,12 +24,23 @@ void print_secret(const char* name, const std::string& secret, const std::string
     const bool is_on_screen = isatty(STDOUT_FILENO) != 0;
     if (!is_on_screen && !advice.empty()) {
         const std::string label = std::string("The ") + name;
-        // Scripts take the recovery line from the end of a separate standard error.
         advise(are_streams_joined() ? advice + "\n" + label + ", on standard output:\n"
                                     : label + " is on standard output.\n" + advice);
     }
     std::printf("%s\n", secret.c_str());
     if (is_on_screen) advise(advice);
+}
+
+std::string recovery_advice(const std::string& recovery_key) {
+    const std::string keeper = config::hint::sudo() + "hearsay network keeper";
+    if (isatty(STDERR_FILENO) == 0)
+        return "\nThe admin recovery key is shown only at a terminal. Print it, and store it "
+               "offline: " +
+               keeper + " export\n";
+    return "\nIf this host is ever lost, `" + keeper +
+           " --recover` on another asks for this key.\n"
+           "Admin recovery key. Store it offline: anyone who has it controls the network.\n  " +
+           recovery_key + "\n";
 }
 
 // Once a network is closed, a token without an open invitation lets nobody in by itself.

@@ -11,6 +11,10 @@ namespace hearsay::client {
 // and the secret come last. Call it after all other output.
 void print_secret(const char* name, const std::string& secret, const std::string& advice);
 
+// About a new admin key. It has the key only if standard error is a terminal: a script's output
+// ends up in logs.
+std::string recovery_advice(const std::string& recovery_key);
+
 // For whoever is given the network's token. Empty, unless that token admits nobody by itself.
 std::string admission_advice(Visit& visit);
 

@@ -106,10 +106,10 @@ class Recovery(Kept):
         a = self.daemon("alpha").start()
         created = self.good(a.command("network", "create", "office"))
         self.assertEqual(len(created.stdout.split()), 1)
-        line = created.stderr.split()[-1]
         b = self.let_in("beta", a.call("network.invite")["token"], a)
         eventually(lambda: "it has no backup" in b.command("status").stdout, "status to say so")
         self.assertNotIn("no backup", a.command("check").stdout)
+        line = self.good(a.command("network", "keeper", "export")).stdout.strip()
         a.stop()
         eventually(lambda: "--recover" in b.command("network", "token", "--new").stderr, "the advice")
 
