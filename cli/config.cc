@@ -125,6 +125,30 @@ void add_missing_codecs(config::Loaded& loaded) {
             add("wire.codecs", "there is no codec " + name + " without its file in wire.plugins");
 }
 
+std::string missing_account_text(const std::string& account) {
+    return "there is no " +
+           (account.starts_with('@') ? "group " + account.substr(1) : "user " + account) +
+           " on this host";
+}
+
+// The daemon would take such a file, and then refuse the programs of all other users.
+void add_unknown_accounts(config::Loaded& loaded, std::vector<std::string>& warnings,
+                          config::FileUse use) {
+    for (const config::Api::Account& table : loaded.config.api.accounts)
+        for (const std::string& account : table.users) {
+            if (is_on_this_host(account)) continue;
+            const config::Problem problem{
+                "configuration", 0, 0, "api.account.users",
+                missing_account_text(account) +
+                    ", which restricts every user to its allow lists; correct the name, or create "
+                    "the account"};
+            if (use == config::FileUse::installed)
+                loaded.problems.push_back(problem);
+            else
+                warnings.push_back(config::to_text(problem));
+        }
+}
+
 // What is allowed and is probably not meant.
 std::vector<std::string> doubts(const config::Loaded& loaded, const std::string& file) {
     std::vector<std::string> found;
@@ -134,10 +158,7 @@ std::vector<std::string> doubts(const config::Loaded& loaded, const std::string&
     const auto look_up = [&](const char* key, const std::vector<std::string>& accounts) {
         for (const std::string& account : accounts)
             if (!is_on_this_host(account))
-                found.push_back(
-                    std::string(key) + ": there is no " +
-                    (account.starts_with('@') ? "group " + account.substr(1) : "user " + account) +
-                    " on this host");
+                found.push_back(std::string(key) + ": " + missing_account_text(account));
     };
     const config::Api& api = loaded.config.api;
     look_up("api.publishers", api.publishers);
@@ -148,8 +169,6 @@ std::vector<std::string> doubts(const config::Loaded& loaded, const std::string&
         look_up("api.topic.read", topic.read);
         look_up("api.topic.write", topic.write);
     }
-    for (const config::Api::Account& account : api.accounts)
-        look_up("api.account.users", account.users);
     if (const std::string& group = loaded.config.files.group; !group.empty())
         look_up("files.group", {"@" + group});
     if (!api.group.empty() && api.group != config::Api().group)
@@ -162,23 +181,34 @@ bool is_handler_file(const std::string& file) {
            "handlers.d";
 }
 
+// A draft may be meant for another host. Each finding begins with the short name of `file`.
+void add_host_findings(const std::string& file, const std::vector<Finding>& findings,
+                       config::Loaded& loaded, std::vector<std::string>& warnings,
+                       config::FileUse use) {
+    for (const Finding& finding : findings)
+        if (finding.is_note || use == config::FileUse::draft)
+            warnings.push_back(finding.text);
+        else
+            loaded.problems.push_back(
+                {file, 0, 0, "", finding.text.substr(finding.text.find(": ") + 2)});
+}
+
 // Files of handlers beside those of the daemon.
 void add_handler_files(const std::vector<config::HandlerFile>& files, config::Loaded& loaded,
-                       std::vector<std::string>& warnings) {
+                       std::vector<std::string>& warnings, config::FileUse use) {
     for (const config::HandlerFile& file : files) {
         loaded.files.push_back(file.file);
         for (const config::Problem& doubt : file.doubts) warnings.push_back(config::to_text(doubt));
         for (const config::Problem& mistake : file.mistakes()) loaded.problems.push_back(mistake);
         for (const config::Handler& handler : file.handlers)
-            for (const Finding& finding : problems_of_host(handler))
-                warnings.push_back(finding.text);
+            add_host_findings(file.file, problems_of_host(handler), loaded, warnings, use);
     }
 }
 
 void add_handler_folder(const std::string& folder, config::Loaded& loaded,
                         std::vector<std::string>& warnings,
                         config::FileUse use = config::FileUse::installed) {
-    add_handler_files(config::load_handlers(folder, use), loaded, warnings);
+    add_handler_files(config::load_handlers(folder, use), loaded, warnings, use);
     for (const std::string& unread : config::unread_files_in(folder))
         warnings.push_back(printable(unread));
 }
@@ -189,11 +219,11 @@ bool is_of_services(const std::string& place) {
 }
 
 void add_service_file(const config::ServiceFile& file, config::Loaded& loaded,
-                      std::vector<std::string>& warnings) {
+                      std::vector<std::string>& warnings, config::FileUse use) {
     loaded.files.push_back(file.file);
     for (const config::Problem& doubt : file.doubts) warnings.push_back(config::to_text(doubt));
     loaded.problems.insert(loaded.problems.end(), file.problems.begin(), file.problems.end());
-    for (const Finding& finding : problems_of_host(file)) warnings.push_back(finding.text);
+    add_host_findings(file.file, problems_of_host(file), loaded, warnings, use);
 }
 
 // A folder, or one file.
@@ -201,11 +231,11 @@ void add_service_files(const std::string& place, config::Loaded& loaded,
                        std::vector<std::string>& warnings,
                        config::FileUse use = config::FileUse::installed) {
     if (!std::filesystem::is_directory(place))
-        return add_service_file(config::load_service_file(place), loaded, warnings);
+        return add_service_file(config::load_service_file(place), loaded, warnings, use);
     for (const std::string& unread : config::unread_files_in(place))
         warnings.push_back(printable(unread));
     for (const config::ServiceFile& file : config::load_services(place, use))
-        add_service_file(file, loaded, warnings);
+        add_service_file(file, loaded, warnings, use);
 }
 
 // A service is named after its file, and a draft does not have that name yet.
@@ -219,6 +249,15 @@ config::ServiceFile load_service_draft(const std::string& path) {
     return file;
 }
 
+config::FileUse use_of_main_file(const std::string& file) {
+    std::error_code error;
+    const bool is_installed =
+        file.empty() ||
+        std::filesystem::equivalent(std::filesystem::absolute(file).parent_path(),
+                                    std::filesystem::path(usual_file()).parent_path(), error);
+    return is_installed ? config::FileUse::installed : config::FileUse::draft;
+}
+
 // A file of conf.d, or a draft under another name, is checked without them.
 void add_folders_beside(const std::string& file, config::Loaded& loaded,
                         std::vector<std::string>& warnings) {
@@ -227,12 +266,7 @@ void add_folders_beside(const std::string& file, config::Loaded& loaded,
     const Installation& own = Installation::current();
     const std::string services =
         file.empty() ? own.services_folder() : (path.parent_path() / "services.d").string();
-    std::error_code error;
-    const bool is_installed =
-        file.empty() ||
-        std::filesystem::equivalent(std::filesystem::absolute(path).parent_path(),
-                                    std::filesystem::path(usual_file()).parent_path(), error);
-    const auto use = is_installed ? config::FileUse::installed : config::FileUse::draft;
+    const config::FileUse use = use_of_main_file(file);
     if (access(services.c_str(), F_OK) == 0) add_service_files(services, loaded, warnings, use);
     add_handler_folder(
         file.empty() ? own.handlers_folder() : (path.parent_path() / "handlers.d").string(), loaded,
@@ -249,13 +283,15 @@ void check(const ConfigOptions& options) {
         add_handler_folder(options.file, loaded, warnings);
     } else if (options.kind == "handlers" ||
                (options.kind.empty() && !options.file.empty() && is_handler_file(options.file))) {
-        config::HandlerFile file = config::load_handler_file(options.file);
+        const auto use = options.kind.empty() ? config::FileUse::installed : config::FileUse::draft;
+        config::HandlerFile file = config::load_handler_file(options.file, use);
         std::erase_if(file.problems, [&](const config::Problem& problem) {
             return !options.kind.empty() && problem.what == config::kNotRead;
         });
-        add_handler_files({file}, loaded, warnings);
+        add_handler_files({file}, loaded, warnings, use);
     } else if (options.kind == "service") {
-        add_service_file(load_service_draft(options.file), loaded, warnings);
+        add_service_file(load_service_draft(options.file), loaded, warnings,
+                         config::FileUse::draft);
     } else if (!options.file.empty() && is_of_services(options.file)) {
         add_service_files(options.file, loaded, warnings);
     } else {
@@ -265,6 +301,7 @@ void check(const ConfigOptions& options) {
                      : config::load_files(main_file, config::MainFile::optional);
         add_missing_codecs(loaded);
         warnings = doubts(loaded, main_file);
+        add_unknown_accounts(loaded, warnings, use_of_main_file(main_file));
         add_folders_beside(options.file, loaded, warnings);
     }
     if (options.is_json) {
@@ -335,7 +372,7 @@ void reload(const Globals& globals, const ConfigOptions& options) {
 }  // namespace
 
 void add_config(CLI::App& app, Globals& globals) {
-    CLI::App& parent = *app.add_subcommand("config", "Check, show and harden the configuration");
+    CLI::App& parent = *app.add_subcommand("config", "Check and show the configuration");
     parent.require_subcommand(1);
 
     auto check_options = std::make_shared<ConfigOptions>();
@@ -360,8 +397,6 @@ void add_config(CLI::App& app, Globals& globals) {
     add_json_flag(show_verb, show_options->is_json);
     on_run(show_verb, show_options,
            [&globals](const ConfigOptions& chosen) { show(globals, chosen); });
-
-    add_harden(parent, globals);
 
     auto reload_options = std::make_shared<ConfigOptions>();
     CLI::App& reload_verb = *app.add_subcommand("reload", "Reload the configuration of the daemon");

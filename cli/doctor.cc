@@ -25,24 +25,15 @@ struct Examination {
     bool is_searching = false;  // the daemon has neither found another host nor given up
 };
 
-std::vector<Finding> review_access(Visit& visit, const api::Rules& rules) {
-    AccessFacts facts;
+std::vector<Finding> review_access(Visit& visit) {
     try {
-        facts.api = platform::config_in_force(visit.client()).api;
+        return unused_grants(platform::config_in_force(visit.client()).api);
     } catch (const std::runtime_error& error) {
         return {{"access_unknown",
                  std::string("the rights of local users were not checked: ") + error.what(),
                  {},
                  true}};
     }
-    facts.users = socket_users(facts.api, owner_of_socket(visit.client().socket_path()));
-    facts.key = visit.ask("key").value("node", "");
-    facts.is_keeper = rules.keeper.is_here;
-    for (const api::ListedHost& host : rules.hosts)
-        if (host.id == facts.key) facts.roles = host.roles;
-    for (const auto& file : config::load_handlers(Installation::current().handlers_folder()))
-        facts.handlers.insert(facts.handlers.end(), file.handlers.begin(), file.handlers.end());
-    return access_findings(facts);
 }
 
 std::vector<std::string> commands_to_start(const Stop& stop) {
@@ -57,8 +48,8 @@ Examination examine(const Globals& globals) {
         result.facts = visit.ask("doctor");
         const auto rules = visit.ask<api::Rules>();
         result.notes = unheard_handlers(Installation::current().handlers_folder(), rules);
-        for (Finding& finding : review_access(visit, rules))
-            result.notes.push_back(std::move(finding));
+        for (Finding& finding : review_access(visit)) result.notes.push_back(std::move(finding));
+        result.findings = doubtful_acls(rules);
     } catch (const Stop& stop) {
         if (stop.exit_code != kExitNotRunning) throw;
         result.findings.push_back(

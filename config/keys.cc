@@ -189,32 +189,32 @@ constexpr Key kKeys[] = {
      "Group that may use the socket, beside root and the daemon's own user. Empty: no group."},
     {"api", "publishers", Kind::names, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.publishers; },
-     "Users or @groups who may publish. Empty: all who may use the socket."},
+     "Users or @groups who may publish and create queues. Not set: all who may use the socket. "
+     "Empty: only root."},
     {"api", "administrators", Kind::names, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.administrators; },
-     "Users or @groups who may connect, disconnect and reload, and who have the rights of "
-     "api.keepers while that is empty. Empty: all who may use the socket."},
+     "Users or @groups who may connect, disconnect, reload, drain and stop the daemon, change "
+     "tags, and change or delete queues and their jobs. Empty: only root."},
     {"api", "runners", Kind::names, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.runners; },
      "Users or @groups who may start commands with hearsay run and read their text and output. "
-     "Empty: all publishers may start them, and all who may use the socket may read those that "
-     "are not sealed."},
+     "Empty: only root."},
     {"api", "keepers", Kind::names, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.keepers; },
      "Users or @groups who may see the token, use or export the admin key, and create, join or "
-     "leave a network. Empty: the administrators; if that list is empty too, the publishers "
-     "who may also run."},
+     "leave a network. Empty: only root."},
     {"api", "topic", Kind::topics, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.topics; },
      "Rights for topics and keys of values, as tables [[api.topic]]: match is a pattern such as "
-     "\"db/*\", read and write list users or @groups. A list that is left out restricts nobody. "
-     "Every matching table must allow. The tables of all files add up."},
+     "\"db/*\", read and write list users or @groups. A list that is left out restricts nobody, "
+     "and an empty one allows only root. Every matching table must allow. The tables of all "
+     "files add up."},
     {"api", "account", Kind::topics, {0, 256}, kReloadable,
      [](Config& c) -> Field { return &c.api.accounts; },
      "Allow lists, as tables [[api.account]]: users lists users, uids, @groups or \"*\", who may "
      "then do only what their tables list. publish, read, ask and answer list patterns of "
-     "topics, work and manage of queue groups, get and set of keys. The tables of all files "
-     "add up."},
+     "topics, work and manage of queue groups, get and set of keys. An unknown name in users "
+     "restricts every user. The tables of all files add up."},
     {"api", "clients", Kind::count, {1, 4096}, kFixed,
      [](Config& c) -> Field { return &c.api.clients; },
      "Maximum concurrent connections. A few more are reserved for root and for users who have "

@@ -145,8 +145,25 @@ private:
             }
             Value value = value_of(node);
             if (skips_unknown_ && key->kind == Kind::topics) drop_unknown_in_tables(*key, value);
+            // A daemon has read its lists already.
+            if (!skips_unknown_) close_empty_lists(*key, value);
             take(*key, key->section == "api" ? with_uids_as_text(value) : value);
         }
+    }
+
+    // These lists restrict nobody if they are left out, which is how Config has an empty one.
+    void close_empty_lists(const Key& key, Value& value) {
+        const auto close = [&](Value& list) {
+            if (list.type != ValueType::list || !list.items.empty()) return;
+            note_doubt(key, list,
+                       R"(an empty list allows only root; write ["root"] to confirm that, )"
+                       "or remove the line to allow everybody");
+            list.items.push_back(
+                {ValueType::string, list.line, list.column, "root", 0, false, {}, ""});
+        };
+        if (key.path() == "api.publishers") close(value);
+        if (key.path() == "api.topic")
+            for (Value& table : value.items) std::ranges::for_each(table.items, close);
     }
 
     void note_unknown(toml::source_position at, const std::string& path, const std::string& what) {
@@ -217,9 +234,6 @@ private:
                 put(part_path, part);
                 for (std::size_t i = 0; i < part.items.size(); ++i)
                     put(part_path + "[" + std::to_string(i) + "]", part.items[i]);
-                if (is_topic && part.type == ValueType::list && part.items.empty())
-                    note_doubt(key, part,
-                               R"(an empty list restricts nobody; ["root"] leaves only root)");
             }
         }
     }

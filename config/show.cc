@@ -18,6 +18,11 @@ std::string show(const Config& config) {
             text += (text.empty() ? "[" : "\n[") + std::string(section) + "]\n";
         }
         if (key.kind == Kind::topics && value != usual) continue;
+        // No value stands for its default: an empty list would be read as root alone.
+        if (key.path() == "api.publishers") {
+            text += value == usual ? "# publishers is not set\n" : "publishers = " + value + "\n";
+            continue;
+        }
         text += std::string(key.name) + " = " + value;
         text += value == usual ? "\n" : "  # default " + usual + "\n";
     }

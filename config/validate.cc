@@ -10,6 +10,7 @@
 #include "config/text/pattern_doubt.h"
 #include "config/text/problem.h"
 #include "config/text/range.h"
+#include "config/topic_tables.h"
 #include "crypto/ids.h"
 
 namespace hearsay::config {
@@ -369,7 +370,10 @@ std::vector<Violation> find_doubts(const Config& config) {
         const std::string element = "[" + std::to_string(i) + "]";
         const std::string doubt = pattern_doubt(topic.match, "each pattern needs its own table");
         if (!doubt.empty())
-            doubts.push_back({"api.topic", element + ".match", "", in_quotes(topic.match) + doubt});
+            doubts.push_back({"api.topic", element + ".match", "",
+                              in_quotes(topic.match) + doubt + ". The table also closes " +
+                                  names_text(possible_meanings(topic.match)) +
+                                  " to all users that it does not name"});
         if (topic.read.empty() && topic.write.empty())
             doubts.push_back(
                 {"api.topic", element, "", "has no effect without a name in read or write"});

@@ -133,7 +133,7 @@ struct Wire {
 // [api]
 struct Api {
     // One [[api.topic]]: the users and @groups who may use topics, and keys of values, that fit
-    // the pattern `match`. An empty list restricts nobody.
+    // the pattern `match`. A list is empty, and restricts nobody, if the table leaves it out.
     struct Topic {
         std::string match;
         std::vector<std::string> read;
@@ -160,12 +160,12 @@ struct Api {
 
     std::string socket = "/run/hearsay/hearsay.sock";
     std::string group = "hearsay";  // who may use it, beside root and the daemon's user
-    // Users or @groups who may publish, and who may connect, reload, leave or change the
-    // network. Empty: all who may use the socket.
+    // Users or @groups who have a right beside root and the daemon's user. `publishers` is empty
+    // only if no file sets it, and then all who may use the socket may publish.
     std::vector<std::string> publishers;
     std::vector<std::string> administrators;
-    std::vector<std::string> runners;  // who may use `hearsay run`; empty: the publishers
-    std::vector<std::string> keepers;  // who may use secrets; empty: the administrators
+    std::vector<std::string> runners;  // who may use `hearsay run`
+    std::vector<std::string> keepers;  // who may use secrets, and change the network
     std::vector<Topic> topics;
     std::vector<Account> accounts;
     std::uint32_t clients = 256;               // connections at once

@@ -9,8 +9,8 @@ namespace hearsay::host {
 // was made in, or one that root has chosen since (docs/decisions/access-control.md#bound-grants).
 struct NetworkTrust {
     bool is_pinned = false;  // a service has granted something
-    // The account that has changed the network or its keeper, though it may not move grants.
-    // Empty: none has. It is noted before the first grant too, or that would go to its network.
+    // The account that has changed the network or its keeper without being named in api.keepers,
+    // as releases up to 0.6.0 allowed. Empty: none has.
     std::string changed_by;
     bool was_changed_before_pin = false;
 

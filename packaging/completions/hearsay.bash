@@ -77,10 +77,9 @@ _hearsay_table()
         'version') options+=([--json]=flag) ;;
         'drain') options+=([--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--force]=flag [--undo]=flag) ;;
         'setup') options+=([--create]='' [--join]=flag [--token-file]=files [--seed]=addresses [--tag]='' [--allow-run]='' [--run-as]=users [--allow-files]='' [--add]=flag [--enable]='=files services dns web hosts' [--no-start]=flag [--dry-run]=flag [--json]=flag) ;;
-        'config') subcommands='check show harden' ;;
+        'config') subcommands='check show' ;;
         'config check') options+=([--as]='=handlers service' [--json]=flag); arguments=(files) ;;
         'config show') options+=([--json]=flag); arguments=(files) ;;
-        'config harden') options+=([--dry-run]=flag); arguments=(files) ;;
         'reload') options+=([--json]=flag) ;;
         'rights') options+=([--group]='' [--topic]=topics [--json]=flag); arguments=(users) ;;
         'backup') options+=([--json]=flag); arguments=(files) ;;

@@ -25,11 +25,6 @@ metadata:
   name: hearsay
 data:
   00-rights.toml: |
-    [api]
-    administrators = ["root"]
-    runners = ["root"]
-    keepers = ["root"]
-
     # To limit an application to its topics, name its uid: docs/operate/ACCESS-CONTROL.md, Allow lists.
     #[[api.account]]
     #users = [10001]

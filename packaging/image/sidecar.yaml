@@ -6,10 +6,10 @@ metadata:
   name: hearsay-sidecar
 data:
   00-rights.toml: |
-    [api]
-    administrators = ["root"]
-    runners = ["root"]
-    keepers = ["root"]
+    # To limit the application to its topics, name its uid: docs/operate/ACCESS-CONTROL.md, Allow lists.
+    #[[api.account]]
+    #users = [10001]
+    #read = ["orders/*"]
 ---
 apiVersion: apps/v1
 kind: Deployment

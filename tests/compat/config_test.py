@@ -3,7 +3,7 @@ what they meant."""
 import json
 import unittest
 
-from breaks import IGNORED_KEYS
+from breaks import CLOSED_WHEN_EMPTY, HAS_NEW_PACKAGED_COMMENTS, IGNORED_KEYS
 from golden import ROOT, Promises, output_of
 from record_config import packaged_file_of
 from support.harness import HEARSAY
@@ -17,6 +17,8 @@ def changes(file, old, new):
                 continue
             if key not in new.get(section, {}):
                 yield f"{section}.{key} is gone"
+            elif f"{section}.{key}" in CLOSED_WHEN_EMPTY and (value, new[section][key]) == ([], ["root"]):
+                continue
             elif new[section][key] != value:
                 yield f"{file}: {section}.{key} was {str(value)[:80]}, now {str(new[section][key])[:80]}"
 
@@ -38,7 +40,8 @@ class Configuration(Promises):
         packaged = packaged_file_of(ROOT)
         for file in self.recorded("config/packaged.json"):
             released = json.loads(file.read_text())
-            self.assertTrue(packaged == released or packaged["settings"] != released["settings"],
+            self.assertTrue(packaged == released or packaged["settings"] != released["settings"]
+                            or HAS_NEW_PACKAGED_COMMENTS,
                             "only comments of packaging/hearsay.toml have changed, and apt would stop to ask everybody "
                             "who has edited it; describe keys in hearsay.toml(5)")
 

@@ -13,7 +13,7 @@ SAMPLES = {"DURATION": "1s", "N": "1", "ID|DURATION": "1min", "COMMAND": "true",
 WAITS = 124  # stands for the exit code of a line that waits for a daemon, as in timeout(1)
 # Options on every line of a verb that would wait for long, or change this machine without a daemon.
 ALWAYS = {"wait": [["--members", "1"], ["--timeout", "100ms"]],
-          **dict.fromkeys(("setup", "prepare-image", "harden"), [["--dry-run"]])}
+          **dict.fromkeys(("setup", "prepare-image"), [["--dry-run"]])}
 # These also end with 2 for a line that they understand: "critical", or a socket that is not their configuration's.
 ALSO_END_WITH_2 = ("check", "setup", "prepare-image", "restore")
 OTHER_LINES = [["--version"], ["--help"], ["help"], ["help", "subscribe"],

@@ -1,17 +1,15 @@
 """Records the state folders of two hosts that stopped at different times: the files `progress`, `trust`, `runs`
-and `tags`, sealed kept messages, and a summary of withdrawals. Needs root, to act as another local user."""
+and `tags`, sealed kept messages, and a summary of withdrawals."""
 import json
-import os
 import pathlib
-import shutil
-import subprocess
 import tempfile
 import time
 
 from full_host import network
 from record_stores import WEEK, results_in
 from release import run
-from support.waiting import PATIENCE, eventually
+from support.uids import note_untrusted_change
+from support.waiting import eventually
 
 USER = 54321  # has no account
 WITHDRAWALS = 100  # a store of 1 MiB is summarised at 85
@@ -23,16 +21,11 @@ def delivered(host):
     return host.call("status")["counters"]["messages_delivered"]
 
 
-def suspend_grants(host, token, seed):
-    """A user who may not move grants takes the host out of its network and back in."""
-    host.call("network.pin")
-    host.folder.parent.chmod(0o755)
-    program = shutil.copy(host.build.command, host.folder)  # the build directory may be closed to others
-    os.chown(host.socket, 0, USER)
-    host.socket.chmod(0o660)
-    for words in (["leave"], ["join"]):
-        subprocess.run([program, "--socket", host.socket, "network", *words], input=token, text=True, user=USER,
-                       group=USER, extra_groups=[], stdout=subprocess.DEVNULL, timeout=PATIENCE, check=True)
+def suspend_grants(host, seed):
+    """As after a user who may not move grants has taken the host out of its network and back in."""
+    host.stop()
+    note_untrusted_change(host.daemon.state, USER)
+    host.start()
     host.call("connect", address=seed.daemon.address())
     host.wait_for(seed, "alive")
     assert str(USER) in host.call("network.rules")["untrusted"]
@@ -70,7 +63,7 @@ def record_restart(build, folder: pathlib.Path) -> None:
         for host in (late, early):
             alpha.call("connect", address=host.daemon.address())
         alpha.wait_for_links(2)
-        suspend_grants(late, alpha.call("network.token")["token"], alpha)
+        suspend_grants(late, alpha)
         tags = late.call("tags.set", tags=["role=db", "note=é = ü"], persist=True)["tags"]
         runs = record_runs(late, alpha)
 

@@ -66,7 +66,7 @@ has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
 
 is_upgraded() {
     rm "${disk[$1]}/home/$operator/"hearsay*.deb
-    installs_packages "$1" "$new" && on "$1" 'sudo hearsay wait --copies --timeout 60s' &&
+    says 'What you have to do' installs_packages "$1" "$new" && on "$1" 'sudo hearsay wait --copies --timeout 60s' &&
         on "$1" 'sudo hearsay status' | grep -F "$(cat config/version.txt)"
 }
 

@@ -6,6 +6,7 @@
 
 #include "api/names.h"
 #include "config/allow_lists.h"
+#include "config/topic_tables.h"
 #include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {
@@ -13,22 +14,19 @@ namespace hearsay::host {
 // Of one list of [api].
 struct LocalRights::Reasons {
     std::string_view named;
-    std::string_view empty;
     std::string_view denied;
 
     static const Reasons kPublishers, kAdministrators, kRunners, kKeepers;
 };
 
 const LocalRights::Reasons LocalRights::Reasons::kPublishers{
-    "api.publishers names it", "api.publishers is empty",
-    "only root and the users in api.publishers may"};
+    "api.publishers names it", "only root and the users in api.publishers may"};
 const LocalRights::Reasons LocalRights::Reasons::kAdministrators{
-    "api.administrators names it", "api.administrators is empty",
-    "only root and the users in api.administrators may"};
+    "api.administrators names it", "only root and the users in api.administrators may"};
 const LocalRights::Reasons LocalRights::Reasons::kRunners{
-    "api.runners names it", "api.runners is empty", "only root and the users in api.runners may"};
+    "api.runners names it", "only root and the users in api.runners may"};
 const LocalRights::Reasons LocalRights::Reasons::kKeepers{
-    "api.keepers names it", "api.keepers is empty", "only root and the users in api.keepers may"};
+    "api.keepers names it", "only root and the users in api.keepers may"};
 
 namespace {
 
@@ -40,6 +38,10 @@ constexpr RightsDecision kDeniedByTopic{
     "an [[api.topic]] table of the configuration restricts it to root and the users that it lists"};
 constexpr RightsDecision kOnAllowList{true, "an [[api.account]] table lists it"};
 constexpr RightsDecision kNotOnAllowList{false, "no [[api.account]] table lists it for this user"};
+constexpr RightsDecision kUnknownAccount{
+    false,
+    "an [[api.account]] table names an account that this host does not know, which restricts every "
+    "user; `hearsay config check` names that account"};
 constexpr RightsDecision kNeededByService{true, "this service account needs it"};
 constexpr RightsDecision kNotNeededByService{
     false, "this service account has only the rights that it needs"};
@@ -136,8 +138,12 @@ LocalRights::LocalRights(const config::Api& api, uid_t own_user, const AccountNa
     administrators_ = list_of(api.administrators);
     runners_ = list_of(api.runners);
     keepers_ = list_of(api.keepers);
-    for (const config::Api::Topic& topic : api.topics)
-        topics_.push_back({topic.match, list_of(topic.read), list_of(topic.write)});
+    for (const config::Api::Topic& topic : api.topics) {
+        const Topic table{topic.match, list_of(topic.read), list_of(topic.write)};
+        topics_.push_back(table);
+        for (std::string& pattern : config::possible_meanings(topic.match))
+            topics_.push_back({std::move(pattern), table.read, table.write, true});
+    }
     for (const config::Api::Account& account : api.accounts) {
         std::vector<std::string> users = account.users;
         const bool is_for_everybody = std::erase(users, config::kEverybody) > 0;
@@ -158,7 +164,6 @@ void LocalRights::look_up_missing(const AccountNames& names) {
         for (Entry& entry : lists.users) {
             if (!entry.account.is_answered() || entry.id()) continue;
             entry.account = entry.is_group ? names.group(entry.name) : names.user(entry.name);
-            entry.was_missing = true;
             entry.account.wait_until(end);
         }
 }
@@ -189,45 +194,34 @@ RightsDecision LocalRights::decide(const Peer& peer, ApiRight right, std::string
         case crowd:
             if (!is_restricted(peer)) return {true, "it has no allow list"};
             return {false, "it has an allow list"};
+        case create:
         case manage:
-            if (is_listed(peer, right, topic)) return kOnAllowList;
+            return decide_managing(peer, right, topic);
+        case pin:
+        case report:
+            if (runs_component(peer, topic)) return kNeededByService;
             [[fallthrough]];
         case inspect:
         case administer:
-        case pin:
-        case report:
             return by_list(peer, administrators_, Reasons::kAdministrators);
         case keep:
-            return decide_keeping(peer);
-        case trust:
             break;
     }
-    if (is_named(peer, keepers_.empty() ? administrators_ : keepers_))
-        return {true, (keepers_.empty() ? Reasons::kAdministrators : Reasons::kKeepers).named};
-    return {
-        false,
-        "only root and the users in api.keepers (or, if that is empty, api.administrators) may"};
+    return by_list(peer, keepers_, Reasons::kKeepers);
 }
 
 RightsDecision LocalRights::decide_reading(const Peer& peer, ApiRight right,
                                            std::string_view topic) const {
-    const bool is_run = right != ApiRight::get && is_about_runs(topic);
-    if (is_run && (!runners_.empty() || is_restricted(peer)))
-        return by_list(peer, runners_, Reasons::kRunners);
-    const bool is_web = peer.uid == web_user_.id();
-    const auto decided = by_tables(peer, right, &Topic::read, topic);
-    if (decided && !(decided->is_allowed && is_run && is_web)) return *decided;
-    if (!is_web) return {true, "no table restricts it"};
+    if (right != ApiRight::get && is_about_runs(topic)) return decide_running(peer, right, topic);
+    if (const auto decided = by_tables(peer, right, &Topic::read, topic)) return *decided;
+    if (!is_console(peer)) return {true, "no table restricts it"};
     return right == ApiRight::get && is_shown_by_web(topic) ? kNeededByService
                                                             : kNotNeededByService;
 }
 
-// No default gives it away, but for reports: who may run could ask the host for them anyway.
+// No default gives it away.
 RightsDecision LocalRights::decide_sealed(const Peer& peer, std::string_view topic) const {
-    if (topic == api::kRunTopic)
-        return is_named(peer, runners_) ? Decision{true, Reasons::kRunners.named}
-                                        : Decision{false, Reasons::kRunners.denied};
-    if (is_about_runs(topic)) return decide_answering(peer, topic);
+    if (is_about_runs(topic)) return decide_running(peer, ApiRight::read_sealed, topic);
     const auto is_listed_for_any = [&](bool needs_name) {
         return is_listed(peer, ApiRight::read, topic, needs_name) ||
                is_listed(peer, ApiRight::answer, topic, needs_name);
@@ -235,23 +229,20 @@ RightsDecision LocalRights::decide_sealed(const Peer& peer, std::string_view top
     const Verdict verdict = by_topics(peer, &Topic::read, topic);
     if (verdict == Verdict::denied) return kDeniedByTopic;
     if (is_listed_for_any(true)) return kOnAllowList;
-    if (is_restricted(peer) && !is_listed_for_any(false)) return kNotOnAllowList;
+    if (is_restricted(peer) && !is_listed_for_any(false)) return not_listed(peer);
     if (verdict == Verdict::named) return kNamedByTopic;
     return {false, "only root may, and users that an [[api.topic]] or [[api.account]] table names"};
 }
 
-// A table such as `match = "*"` can take the right to run away, but never gives it.
 RightsDecision LocalRights::decide_writing(const Peer& peer, ApiRight right,
                                            std::string_view topic) const {
-    const bool is_run = right != ApiRight::set && is_about_runs(topic);
-    if (is_run && (!runners_.empty() || is_restricted(peer)))
-        return by_list(peer, runners_, Reasons::kRunners);
+    if (right != ApiRight::set && is_about_runs(topic)) return decide_running(peer, right, topic);
     const auto decided = by_tables(peer, right, &Topic::write, topic);
     if (decided && !decided->is_allowed) return *decided;
     // Who announces the key of this host's service could fetch its sealed files.
     if (right == ApiRight::set && topic == api::kFilesKey && !runs_service(peer, topic))
         return {false, "that key belongs to hearsay-files"};
-    return decided && !is_run ? *decided : by_list(peer, publishers_, Reasons::kPublishers);
+    return decided ? *decided : by_publishers(peer);
 }
 
 RightsDecision LocalRights::decide_answering(const Peer& peer, std::string_view topic) const {
@@ -261,15 +252,24 @@ RightsDecision LocalRights::decide_answering(const Peer& peer, std::string_view 
     return reading.is_allowed ? writing : reading;
 }
 
-// The keeper key grants roles, so who may not even publish does not get it by a default.
-RightsDecision LocalRights::decide_keeping(const Peer& peer) const {
-    if (!keepers_.empty()) return by_list(peer, keepers_, Reasons::kKeepers);
+// No table has a say here. The user of hearsay-handlers takes orders and reports, but gives none.
+RightsDecision LocalRights::decide_running(const Peer& peer, ApiRight right,
+                                           std::string_view topic) const {
+    const bool is_order =
+        (right == ApiRight::publish || right == ApiRight::ask) && !is_for_services(right, topic);
+    if (!is_order && runs_service(peer, topic)) return kNeededByService;
+    return by_list(peer, runners_, Reasons::kRunners);
+}
+
+// Applications such as Celery declare their queues as they start, so who may work on a queue may
+// also create it.
+RightsDecision LocalRights::decide_managing(const Peer& peer, ApiRight right,
+                                            std::string_view name) const {
+    if (is_listed(peer, ApiRight::manage, name)) return kOnAllowList;
     const Decision administering = by_list(peer, administrators_, Reasons::kAdministrators);
-    if (!administering.is_allowed || !administrators_.empty()) return administering;
-    for (const Decision other : {by_list(peer, publishers_, Reasons::kPublishers),
-                                 by_list(peer, runners_, Reasons::kRunners)})
-        if (!other.is_allowed) return other;
-    return {true, "api.keepers and api.administrators are empty"};
+    if (administering.is_allowed || right == ApiRight::manage) return administering;
+    if (is_restricted(peer)) return not_listed(peer);
+    return decide_answering(peer, std::string(api::kQueuePrefix).append(name));
 }
 
 bool LocalRights::runs_service(const Peer& peer, std::string_view topic) const {
@@ -280,6 +280,13 @@ bool LocalRights::runs_service(const Peer& peer, std::string_view topic) const {
     // An account that a table lets set the service's key can take the service's place anyway.
     return is_user_of("hearsay-files") ||
            by_topics(peer, &Topic::write, api::kFilesKey) == Verdict::named;
+}
+
+bool LocalRights::runs_component(const Peer& peer, std::string_view name) const {
+    const auto is = [&](std::string_view component) { return name.empty() || name == component; };
+    return (is("handlers") && runs_service(peer, api::kRunTopic)) ||
+           (is("files") && runs_service(peer, api::kFilesKey)) ||
+           (is("services") && user_of_unit_ && user_of_unit_("hearsay-services") == peer.uid);
 }
 
 bool LocalRights::is_named(const Peer& peer, const List& list) const {
@@ -294,10 +301,18 @@ bool LocalRights::is_named(const Peer& peer, const List& list) const {
 
 RightsDecision LocalRights::by_list(const Peer& peer, const List& list,
                                     const Reasons& reasons) const {
-    if (is_named(peer, list)) return {true, reasons.named};
-    if (!list.empty() || peer.uid == web_user_.id() || is_restricted(peer))
-        return {false, reasons.denied};
-    return {true, reasons.empty};
+    return is_named(peer, list) ? Decision{true, reasons.named} : Decision{false, reasons.denied};
+}
+
+// The list is empty only if no file sets it: an empty list in a file is read as ["root"].
+RightsDecision LocalRights::by_publishers(const Peer& peer) const {
+    if (publishers_.empty() && !is_console(peer)) return {true, "api.publishers is not set"};
+    return by_list(peer, publishers_, Reasons::kPublishers);
+}
+
+RightsDecision LocalRights::not_listed(const Peer& peer) const {
+    const auto applies = [&](const AllowLists& lists) { return applies_to(peer, lists); };
+    return std::ranges::any_of(accounts_, applies) ? kNotOnAllowList : kUnknownAccount;
 }
 
 bool LocalRights::applies_to(const Peer& peer, const AllowLists& lists) const {
@@ -306,9 +321,7 @@ bool LocalRights::applies_to(const Peer& peer, const AllowLists& lists) const {
 
 bool LocalRights::is_restricted(const Peer& peer) const {
     if (accounts_.empty() || is_privileged(peer) || peer.uid == files_user_.id()) return false;
-    const auto is_unknown = [](const Entry& entry) {
-        return !entry.account.is_answered() && !entry.former_id && !entry.was_missing;
-    };
+    const auto is_unknown = [&](const Entry& entry) { return !entry.id() && !is_console(peer); };
     return std::ranges::any_of(accounts_, [&](const AllowLists& lists) {
         return applies_to(peer, lists) || std::ranges::any_of(lists.users, is_unknown);
     });
@@ -339,7 +352,7 @@ std::optional<RightsDecision> LocalRights::by_tables(const Peer& peer, ApiRight 
                                                      std::string_view topic) const {
     const Verdict verdict = by_topics(peer, list, topic);
     if (is_restricted(peer)) {
-        if (!is_listed(peer, right, topic)) return kNotOnAllowList;
+        if (!is_listed(peer, right, topic)) return not_listed(peer);
         if (verdict != Verdict::denied) return kOnAllowList;
     }
     if (verdict == Verdict::silent) return std::nullopt;
@@ -353,7 +366,7 @@ LocalRights::Verdict LocalRights::by_topics(const Peer& peer, List Topic::*list,
     for (const Topic& table : topics_) {
         if ((table.*list).empty() || !glob_matches(table.match, topic)) continue;
         if (!is_named(peer, table.*list)) return Verdict::denied;
-        verdict = Verdict::named;
+        if (!table.only_denies) verdict = Verdict::named;
     }
     return verdict;
 }
@@ -370,7 +383,7 @@ std::vector<std::string> LocalRights::hidden_within(const Peer& peer, ApiRight r
         // A service account and a restricted one are denied most patterns, whatever the table says.
         const Decision decision = decide(peer, right, table.match);
         if (!decision.is_allowed && decision.why != kNotNeededByService.why &&
-            decision.why != kNotOnAllowList.why)
+            decision.why != kNotOnAllowList.why && decision.why != kUnknownAccount.why)
             hidden.push_back(table.match);
     }
     return hidden;
@@ -383,6 +396,7 @@ void LocalRights::for_each_list(
     visit("api.runners", runners_);
     visit("api.keepers", keepers_);
     for (const Topic& table : topics_) {
+        if (table.only_denies) continue;
         visit("api.topic " + table.match + ", read", table.read);
         visit("api.topic " + table.match + ", write", table.write);
     }
@@ -399,6 +413,7 @@ std::vector<std::string> LocalRights::problems() const {
             problem += entry.account.is_answered()
                            ? "there is no " + who + " on this host"
                            : "the name service has not yet resolved the " + who;
+            if (key == "api.account") problem += ", so every user is restricted to its allow lists";
         }
     });
     return problems;

@@ -41,8 +41,11 @@ inline constexpr const char* kFilesUser = "_hearsay-files";
 // rules as a table. Root and the daemon's own user may do everything.
 //
 // Names are looked up once, when it is made, and nothing waits for long: what a directory server
-// answers later counts from then on. Until then a name means what it meant to `former`. If that is
-// nothing and the name has an allow list, it may be anybody's, so everybody is restricted.
+// answers later counts from then on. Until then a name means what it meant to `former`.
+//
+// A rule that cannot be understood closes. A name with an allow list that means nobody may be meant
+// for anybody, so everybody is restricted. A table's pattern in another system's syntax denies the
+// topics that it would match there.
 class LocalRights {
 public:
     using Patterns = std::vector<std::string> config::Api::Account::*;
@@ -88,7 +91,6 @@ private:
         bool is_group;
         Account account;
         std::optional<id_t> former_id;
-        bool was_missing = false;  // so it restricts nobody while it is looked up again
 
         std::optional<id_t> id() const { return account.is_answered() ? account.id() : former_id; }
     };
@@ -97,6 +99,7 @@ private:
         std::string match;
         List read;
         List write;
+        bool only_denies = false;  // it stands for what a doubtful pattern may mean
     };
     struct AllowLists {
         List users;
@@ -111,10 +114,14 @@ private:
     bool is_privileged(const Peer& peer) const { return peer.uid == 0 || peer.uid == own_user_; }
     // Root has made it the user of the service that this topic or key belongs to.
     bool runs_service(const Peer& peer, std::string_view topic) const;
+    // The same for the service that reports under this name, or for any if the name is empty.
+    bool runs_component(const Peer& peer, std::string_view name) const;
     bool is_named(const Peer& peer, const List& list) const;
     bool applies_to(const Peer& peer, const AllowLists& lists) const;
-    // An empty list admits everybody but the web user and restricted accounts.
     Decision by_list(const Peer& peer, const List& list, const Reasons& reasons) const;
+    Decision by_publishers(const Peer& peer) const;
+    // Why a restricted account may not do what no table lists for it.
+    Decision not_listed(const Peer& peer) const;
     Verdict by_topics(const Peer& peer, List Topic::*list, std::string_view topic) const;
     // `needs_name`: a table for everybody does not count.
     bool is_listed(const Peer& peer, ApiRight right, std::string_view topic,
@@ -126,7 +133,8 @@ private:
     Decision decide_sealed(const Peer& peer, std::string_view topic) const;
     Decision decide_writing(const Peer& peer, ApiRight right, std::string_view topic) const;
     Decision decide_answering(const Peer& peer, std::string_view topic) const;
-    Decision decide_keeping(const Peer& peer) const;
+    Decision decide_running(const Peer& peer, ApiRight right, std::string_view topic) const;
+    Decision decide_managing(const Peer& peer, ApiRight right, std::string_view name) const;
     // Calls `visit(key, list)` for each list.
     void for_each_list(const std::function<void(const std::string&, const List&)>& visit) const;
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "config/text/pattern_doubt.h"
 #include "config/text/typed.h"
 #include "config/validate.h"
 #include "wire/signed_bytes.h"
@@ -16,6 +17,7 @@ std::optional<ApiError> PlannedNetwork::add(const PlanRequest& request) {
     if (const auto refusal = gossip::put_in_order(roles)) return error_of(*refusal);
     if (request.member) return add_host(*request.member, request.name.value_or(""), roles);
     if (!wire::is_valid_topic(*request.topic)) return error_of(gossip::refusals::kBadTopic);
+    if (auto error = refuse_doubtful_acl(*request.topic)) return error;
     if (plan_.rules.size() >= gossip::kRulesMax) return error_of(gossip::refusals::kTooManyRules);
     plan_.rules.push_back({*request.topic, std::move(roles)});
     return std::nullopt;
@@ -40,6 +42,12 @@ std::optional<gossip::Populate> PlannedNetwork::take() {
     gossip::Populate plan = std::exchange(*this, {}).plan_;
     if (plan.hosts.empty() && plan.rules.empty()) return std::nullopt;
     return plan;
+}
+
+std::optional<ApiError> refuse_doubtful_acl(const std::string& pattern) {
+    const std::string doubt = config::pattern_warning(pattern);
+    if (doubt.empty()) return std::nullopt;
+    return ApiError{"bad_topic", "the ACL would not cover the topics that it seems to: " + doubt};
 }
 
 }  // namespace hearsay::host

@@ -35,4 +35,7 @@ private:
     std::set<std::string> names_;  // in lower case
 };
 
+// Returns an error for a pattern such as "deploy/#", with which an ACL would protect nothing.
+std::optional<ApiError> refuse_doubtful_acl(const std::string& pattern);
+
 }  // namespace hearsay::host

@@ -12,12 +12,12 @@ enum class ApiRight {
     answer,       // questions of a topic
     get,          // a value
     set,
-    manage,      // a queue, by its name
+    create,      // a queue, by its name, or add patterns to it
+    manage,      // change or delete a queue or its jobs
     crowd,       // take more than a share of a table that all accounts use
     administer,  // this daemon
     keep,        // secrets and the keeper key, and in which network this host is
     pin,         // bind the grants of this host to its network
-    trust,       // move them to another
     report,      // the health of a component
 };
 

@@ -462,7 +462,19 @@ std::optional<ApiError> DurableQueues::create(const QueueOrder& order) {
         return ApiError{
             "too_many_queues",
             "a network has at most 64 queues, and root may make 8 more: delete one first"};
+    // The version of the patterns changes only once `queue set` has fixed them.
+    const auto settings = [&record] {
+        return std::tuple(record.max_jobs, record.max_bytes, record.attempts, record.expires,
+                          record.max_running, record.max_rate, record.is_keyed, record.choice,
+                          record.topics_version);
+    };
+    const bool keeps_settings = record.exists() && !order.may_change_settings;
+    const auto before = settings();
     if (auto error = apply_order(order, record, rosters, now().wall)) return error;
+    if (keeps_settings && settings() != before)
+        return ApiError{"forbidden", "the queue " + order.name +
+                                         " exists with other settings or fixed topics: only root "
+                                         "and the users in api.administrators may change it"};
     change_record(order.name, record);
     return std::nullopt;
 }

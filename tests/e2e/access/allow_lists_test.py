@@ -106,7 +106,7 @@ class AllowLists(Case):
         self.assertEqual(allowed(str(FREE), "--group", str(PRICE)), {("answer", "price"), ("read_sealed", "price")})
         self.assertEqual({right for right, _ in allowed(str(WIDE), "--topic", "mine-1")},
                          {"publish", "read", "read_sealed", "work", "manage"})
-        self.assertIn(("keep", ""), allowed(str(FREE)))
+        self.assertEqual({right for right, _ in allowed(str(FREE))} & {"share", "run", "administer", "keep"}, {"share"})
         self.assertEqual(len(allowed()), len(call_as(ORDERS, self.host, "rights", uid=0)["rights"]))
         table = self.host.command("rights", str(ORDERS)).stdout
         self.assertRegex(table, r"\nread +orders/\* +yes +an \[\[api.account\]\] table lists it\nread +\(other\) +no ")

@@ -101,12 +101,13 @@ class Denied(SharedNetwork):
             self.assertIn("api.topic", stream.stderr.read())
 
     def test_a_run_ends_when_its_user_loses_the_right(self):
+        self.configure("runners = [54321]\n")
         begun = self.keeper.folder / "begun"
         words = ["sh", "-c", f"echo >> {begun}; exec sleep 20"]
         command = self.command("run", "--", *words)
         python = self.python(f"list(hearsay.run({words!r}, path=path))")
         eventually(lambda: begun.exists() and begun.read_text() == "\n\n", "both to begin")
-        self.configure('runners = ["root"]\n')
+        self.configure("")
         for program in (command, python, self.command("run", "--sealed", "--to", "alpha", "--", "true")):
             self.assertEqual(program.wait(), 1)
             self.assertIn("api.runners", program.output())

@@ -1,4 +1,4 @@
-"""Labelled secrets, `network trust`, the doctor's review of local rights, `config harden` and `prepare-image`.
+"""Labelled secrets, `network trust`, the review of local rights, and `prepare-image`.
 
 Runs in namespaces of its own, where the system's paths are empty and /etc has its own accounts.
 """
@@ -14,13 +14,14 @@ import tempfile
 import unittest
 
 from support import machine
+from support.documents import ROOT
 from support.harness import HEARSAY, HEARSAYD
 from support.host import BUILD, end_with_parent
+from support.uids import note_untrusted_change
 from support.waiting import PATIENCE, eventually
 
 ETC = pathlib.Path("/etc/hearsay")
 STATE = pathlib.Path("/var/lib/hearsay")
-DROP_IN = ETC / "conf.d/00-harden.toml"
 GROUP = 7000
 UIDS = {"_hearsay": 7001, "_hearsay-files": 7002, "ann": 7003, "bob": 7004}
 QUIET = '[listen]\naddresses = ["127.0.0.1"]\nport = 0\n[discovery]\nbeacon = false\n'
@@ -116,15 +117,27 @@ class Secrets(Host):
         lines = self.type("network create office").splitlines()
         token = self.type("network token")
         self.assertEqual(lines[-2:], ["The join token, on standard output:", token.strip()])
-        self.assertRegex(lines[-5], "^Admin recovery key. Store it offline: .* controls the network.$")
-        self.type("network keeper --recover", input=lines[-4])
         for words in ("network token --new", "network rotate add"):
             self.assertRegex(self.type(words), r"\nThe join token, on standard output:\nhearsay1-\w+\n\Z")
         self.type("network leave")
         with open("/run/errors", "w+") as errors:
             self.assertRegex(self.type("network create other", stderr=errors), r"\Ahearsay1-\w+\n\Z")
             errors.seek(0)
-            self.assertRegex(errors.read(), r"(?s)\AThe join token is on standard output.*\n  hearsay-keeper1-\w+\n\Z")
+            self.assertRegex(errors.read(), r"\AThe join token is on standard output")
+
+    def test_the_recovery_key_is_shown_only_at_a_terminal_or_on_request(self):
+        self.start()
+        for words in ("network create office", "network create office --json"):
+            said = self.type(words)
+            self.assertNotIn("hearsay-keeper1-", said)
+            self.assertIn("hearsay network keeper export", said)
+            self.type("network leave")
+        screen, terminal = pty.openpty()
+        self.assertRegex(self.type("network create office", stderr=terminal), r"\Ahearsay1-\w+\n\Z")
+        self.assertIn(self.type("network keeper export", stderr=subprocess.DEVNULL).strip(),
+                      os.read(screen, 4096).decode())
+        for end in (screen, terminal):
+            os.close(end)
 
     def test_a_terminal_shows_the_token_first(self):
         self.start()
@@ -136,102 +149,64 @@ class Secrets(Host):
 
 
 class Trust(Host):
-    def test_a_network_that_a_plain_member_made_counts_once_root_trusts_it(self):
-        self.start()
+    def test_a_network_that_a_plain_member_made_in_an_earlier_release_counts_once_root_trusts_it(self):
+        daemon = self.start()
         self.assertIn("no network", self.type("network trust"))
-        self.type("network create office")
-        self.start_handlers(RUN_AS_ROOT)
+        self.type("network create mine", "ann", code=1)
+        self.type("network create mine")
         self.type(f"network role ops {self.key()}")
-        eventually(lambda: "uid=0" in self.type("run -- id", code=None), "a run in root's network")
-        for words in ("network leave", "network create mine", f"network role ops {self.key()}"):
-            self.type(words, "ann")
-        eventually(lambda: "network trust" in self.type("run -- id", "ann", code=1), "the refusal with its fix")
+        self.stop(daemon)
+        note_untrusted_change(STATE, "ann")
+        self.start()
+        self.start_handlers(RUN_AS_ROOT)
+        eventually(lambda: "network trust" in self.type("run -- id", code=1), "the refusal with its fix")
         self.type("network trust", "ann", code=1)
         said = self.type("network trust")
         self.assertIn('the network "mine"', said)
         self.assertIn(self.type("network keeper").strip() + " (this host has its key)", said)
-        eventually(lambda: "uid=0" in self.type("run -- id", "ann", code=None), "a run in the trusted network")
+        eventually(lambda: "uid=0" in self.type("run -- id", code=None), "a run in the trusted network")
         self.assertEqual(json.loads(self.type("network trust --json"))["network"]["name"], "mine")
 
 
-class Hardening(Host):
-    def notes(self):
-        report = json.loads(self.type("doctor --json", code=None, stderr=subprocess.DEVNULL))
-        ours = ("open_administration", "open_runners", "unused_grant")
-        self.assertEqual([one for one in report["findings"] if one["code"] in ours], [])  # they set the exit code
-        return {note["code"]: note["text"] for note in report["notes"] if note["code"] in ours}
-
-    def test_the_doctor_names_what_is_open_and_to_whom(self):
+class LocalRights(Host):
+    def test_a_member_of_the_group_gains_root_only_by_a_list(self):
         self.start()
-        self.assertEqual(self.notes(), {})
-        handler = '[[on]]\ntopic = "t"\nfrom = ["*"]\nrun = ["/bin/true"]\nuser = "{}"\n'
-        write(ETC / "handlers.d/a.toml", handler.format("nobody"))
-        self.assertEqual(self.notes(), {})
-        write(ETC / "handlers.d/a.toml", handler.format("root"))
-        self.assertRegex(self.notes()["open_administration"], "handler as root .*: ann, bob may stop")
-        write(ETC / "handlers.d/a.toml", f'[[run]]\nfrom = ["{self.key()}"]\nuser = "nobody"\n')
-        self.assertIn("runs commands for other hosts", self.notes()["open_administration"])
-        self.assertIn("runs its own commands", self.notes()["open_runners"])
-        (ETC / "handlers.d/a.toml").unlink()
-
-        write(ETC / "conf.d/api.toml", '[api]\npublishers = ["@ops", "_hearsay-files"]\n')
-        self.type("reload")
-        self.assertRegex(self.notes()["open_administration"], "restricts api.publishers.*; bob may read the token")
-        self.assertIn("api.publishers names _hearsay-files", self.notes()["unused_grant"])
         self.type("network create office")
-        self.assertIn("holds the admin key", self.notes()["open_administration"])
-        self.assertNotIn("open_runners", self.notes())
         self.type(f"network role ops {self.key()}")
-        self.assertRegex(self.notes()["open_runners"], "role @ops.*ann, bob may read the commands.*; bob may start")
-        self.type("config harden")
-        self.assertEqual(list(self.notes()), ["unused_grant"])
+        self.start_handlers(RUN_AS_ROOT)
+        eventually(lambda: "uid=0" in self.type("run -- id", code=None), "a run of root")
+        for words, key in (("network token", "keepers"), ("network keeper export", "keepers"),
+                           ("run -- id", "runners"), ("reload", "administrators")):
+            self.assertIn(f"only root and the users in api.{key}", self.type(words, "bob", code=1))
+        for words in ("publish t x", "queue create mail mail/*"):
+            self.type(words, "bob")
+        write(ETC / "conf.d/rights.toml", '[api]\nrunners = ["@ops", "_hearsay-files"]\n')
+        self.type("reload")
+        self.assertIn("uid=0", self.type("run -- id", "bob"))
+        self.type("run -- id", "ann", code=1)
+        self.assertIn("api.runners names _hearsay-files", self.type("doctor", code=None))
 
-    def test_it_takes_from_users_what_it_says_and_only_once(self):
-        write(ETC / "conf.d/api.toml", '[api]\nadministrators = ["@ops"]\n')
-        self.start()
-        self.type("network create office")
-        self.type("network token", "bob")
-        losses = ["bob {} no longer read the token", "ann, bob {} no longer start commands"]
-        planned = self.type("config harden --dry-run", "ann")
-        self.assertIn("use sudo", self.type("config harden", "bob", code=1))
-        self.assertFalse(DROP_IN.exists())
-        said = self.type("config harden", umask=0o077)
-        for loss in losses:
-            self.assertIn("\n" + loss.format("could"), planned)
-            self.assertIn("\n" + loss.format("can"), said)
-        self.assertNotIn("administrators", said + DROP_IN.read_text())
-        for words in ("network token", "network keeper export", "run -- id"):
-            self.type(words, "bob", code=1)
-        self.type("reload", "bob")
-        self.type("publish t x", "ann")
+    def test_an_allow_list_for_an_unknown_account_fails_the_check_of_the_installed_files(self):
+        text = '[[api.account]]\nusers = ["anne"]\n'
+        self.assertIn("no user anne", self.type(f"config check {write('/srv/hearsay.toml', text)}"))
+        write(ETC / "conf.d/rights.toml", text)
+        self.assertIn("no user anne on this host, which restricts every user", self.type("config check", code=1))
 
-        written = DROP_IN.stat()
-        self.assertIn("Nothing to write", self.type("config harden"))
-        self.assertEqual(DROP_IN.stat().st_ino, written.st_ino)
-        write(DROP_IN, DROP_IN.read_text().replace('runners = ["root"]', 'runners = ["ann"]'))
-        (ETC / "conf.d/api.toml").unlink()
-        self.assertIn("ann, bob can no longer stop", self.type("config harden"))
-        api = json.loads(self.type("config show --json"))["config"]["api"]
-        self.assertEqual([api["administrators"], api["runners"], api["keepers"]], [["root"], ["ann"], ["root"]])
+    def test_an_upgrade_of_the_package_prints_what_the_operator_has_to_do(self):
+        mount("-t", "overlay", "overlay", "-o", "lowerdir=/run/bin:/usr/bin", "/usr/bin")
+        self.addCleanup(subprocess.run, ["umount", "-l", "/usr/bin"], check=True)
+        mount("--bind", HEARSAY, "/usr/bin/hearsay")
+        os.chown(write(ETC / "handlers.d/run.toml", RUN_AS_ROOT), UIDS["ann"], GROUP)
+        write(ETC / "conf.d/rights.toml", "[api]\npublishers = []\n")
 
-    def test_it_fails_and_changes_nothing_where_it_cannot_take_effect(self):
-        daemon = self.start("--config", write("/srv/other/hearsay.toml", QUIET))
-        self.assertIn("does not read /etc/hearsay/hearsay.toml", self.type("config harden", code=1))
-        for text, cause in (("[api]\nrunners = []\n", "late.toml sets api.runners = []"), ("[api\n", "late.toml:1:")):
-            write(ETC / "conf.d/late.toml", text)
-            self.assertIn(cause, self.type("config harden", code=1))
-        (ETC / "conf.d/late.toml").unlink()
-        self.assertEqual(tree(ETC), ["hearsay.toml"])
-        write(DROP_IN, "[log]\nlevel = 'debug'\n")
-        self.assertIn("has lines that would be lost", self.type("config harden", code=1))
-        DROP_IN.unlink()
-
-        self.assertIn("has reloaded", self.type("config harden /srv/other/hearsay.toml"))
-        self.type("reload", "ann", code=1)
-        self.stop(daemon)
-        self.assertIn("take effect when it starts", self.type("config harden"))
-        self.start()
-        self.type("reload", "ann", code=1)
+        def configure(former):
+            return subprocess.run(["sh", ROOT / "packaging/debian/hearsay.postinst", "configure", former], text=True,
+                                  env=self.environment, capture_output=True, check=True).stderr
+        said = configure("0.6.0+20270108.181948~debian12")
+        for part in ("name the user in runners", "sudo chown root /etc/hearsay/handlers.d/run.toml",
+                     "api.publishers: an empty list allows only root"):
+            self.assertIn(part, said)
+        self.assertEqual([configure(former) for former in ("", "0.7.0~debian12")], ["", ""])
 
 
 class Imaging(Host):

@@ -48,7 +48,7 @@ class Completions(Case):
         self.assertIn("publish", verbs)
         at = f"--socket {alpha.folder}/api"
         wanted = {"": verbs, "network ": ["create", "ban", "trust"], "network rotate ": ["promote"],
-                  "files --e": ["--everywhere"], "config ": ["harden"], "config harden --d": ["--dry-run"],
+                  "files --e": ["--everywhere"], "config ": ["check"], "config check --a": ["--as"],
                   "prepare-image --k": ["--keep-token"], "setup --allow-": ["--allow-run", "--allow-files"],
                   "setup --enable ": ["web"],
                   **{f"{verb} --sea": ["--sealed"] for verb in ("publish", "ask", "run", "share")},

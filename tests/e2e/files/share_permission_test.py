@@ -5,6 +5,7 @@ from support import machine
 from support.harness import alive
 from support.sharing import MIB, PIECE, FileHost, SharingCase, noise
 from support.sharing_accounts import Host, as_user, start_hosts, use_private_accounts
+from support.uids import note_untrusted_change
 from support.waiting import eventually
 
 
@@ -62,8 +63,13 @@ class Permission(SharingCase):
         stranger.daemon.call("network.role", member="stranger", name="ops")
         token_file = self.original("token", token.encode())
         for words in (["leave"], ["join", "--token-file", token_file, "--seed", stranger.daemon.address()]):
-            done = beta.run_as("bob", "network", *words)
-            self.assertEqual(done.returncode, 0, done)
+            self.assert_refused(beta.run_as("bob", "network", *words), "api.keepers")
+            beta.do("network", *words)
+        beta.kill()
+        beta.daemon.stop()
+        note_untrusted_change(beta.daemon.state, "bob")
+        beta.daemon.start().call("connect", address=stranger.daemon.address())
+        beta.start()
         eventually(lambda: "beta" in alive(stranger.daemon) and beta.answers(), "beta to be in the other network")
         sentence = beta.daemon.call("network.rules")["untrusted"]
         self.assert_refused(stranger.run("share", self.original("a")), f"takes no files from stranger: {sentence}")

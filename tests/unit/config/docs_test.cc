@@ -57,7 +57,8 @@ TEST_CASE("the man page has every key with its effect, bound and default", "[con
     std::size_t at = 0;
     for (const Key& key : keys()) {
         INFO(key.path());
-        const std::string head = ".B " + std::string(key.name) + " = " + value_text(key, Config{});
+        std::string head = ".B " + std::string(key.name);
+        if (key.path() != "api.publishers") head += " = " + value_text(key, Config{});
         at = page.find("\n" + head + "\n", at);
         REQUIRE(at != page.npos);
         const std::string expected = head + " " + std::string(key.help) + " (" + bound_text(key) +

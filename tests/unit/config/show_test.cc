@@ -18,7 +18,7 @@ Config reloaded(const Config& config) {
 }
 
 TEST_CASE("the defaults are shown without a comment", "[config][show]") {
-    CHECK(show(Config{}).find('#') == std::string::npos);
+    CHECK(show(Config{}).find("# default") == std::string::npos);
     CHECK(reloaded(Config{}) == Config{});
 }
 
@@ -60,7 +60,9 @@ TEST_CASE("every section and key is shown", "[config][show]") {
     const std::string text = "\n" + show(Config{});
     for (const Key& key : keys()) {
         CHECK(text.find("\n[" + std::string(key.section) + "]\n") != text.npos);
-        CHECK(text.find("\n" + std::string(key.name) + " = ") != text.npos);
+        const std::string line = key.path() == "api.publishers" ? "# publishers is not set\n"
+                                                                : std::string(key.name) + " = ";
+        CHECK(text.find("\n" + line) != text.npos);
     }
 }
 

@@ -66,7 +66,18 @@ TEST_CASE("a list may name a user or a group with its domain") {
               .problems.empty());
 }
 
-TEST_CASE("a topic table that restricts less than it seems to is a warning", "[config][topic]") {
+TEST_CASE("an empty list of users means root alone, also once it is shown", "[config][topic]") {
+    const Api api =
+        load_text("[api]\npublishers = []\n[[api.topic]]\nmatch = 'a'\nread = []", "f").config.api;
+    CHECK(api.publishers == std::vector<std::string>{"root"});
+    CHECK(api.topics == std::vector<Api::Topic>{{"a", {"root"}, {}}});
+    CHECK(load_from_daemon("[api]\npublishers = []\n").config.api.publishers.empty());
+    Config config;
+    config.api = api;
+    CHECK(load_text(show(config), "shown").config.api == api);
+}
+
+TEST_CASE("a topic table that may be meant otherwise is a warning", "[config][topic]") {
     const std::pair<const char*, const char*> doubts[] = {
         {"[[api.topic]]\nmatch = 'a'", "f:1:1: api.topic: has no effect"},
         {"[[api.topic]]\nmatch = 'a'\nread = []\nwrite = ['a']", "f:3:8: api.topic: an empty list"},

@@ -117,6 +117,7 @@ TEST_CASE("an account that is created after its allow list is restricted without
     api.accounts = {{.users = {word}}};
     LocalAccess access(api, kDaemon, {find, find}, {nullptr, nullptr});
     const Caller other(access, {1000, 1, {}});
+    CHECK(other.is_restricted());  // the name could be meant for it
     id = 2000;
     CHECK(Caller(access, {2000, 2000, {}}).is_restricted());
     CHECK_FALSE(other.is_restricted());
@@ -148,6 +149,20 @@ TEST_CASE("a pattern is told of each denied table that it overlaps") {
     for (const char* both : {"*", "*/key", "*y"}) CHECK(hidden(both) == 2);
     for (const char* one : {"*/password", "d?/x", "café/*", "*é/key?*é"}) CHECK(hidden(one) == 1);
     for (const char* none : {"news/*", "db", "??", "cafés/*"}) CHECK(hidden(none) == 0);
+}
+
+TEST_CASE("a table in another system's syntax denies what it may mean, and grants nothing") {
+    config::Api api;
+    api.topics = {{GENERATE("db/#", "db/>", "db/+", "other,db/x", " db/x "), {"bob"}, {"bob"}}};
+    const LocalRights rights(api, kDaemon, kNames);
+    const Peer ann{1000, 1, {}};
+    const Peer bob{1001, 1, {}};
+    for (const ApiRight right : {ApiRight::read, ApiRight::publish, ApiRight::get, ApiRight::set}) {
+        CHECK(rights.denial(ann, right, "db/x"));
+        CHECK_FALSE(rights.denial(ann, right, "news"));
+        CHECK_FALSE(rights.denial(bob, right, "db/x"));
+    }
+    CHECK(rights.denial(bob, ApiRight::read_sealed, "db/x"));
 }
 
 TEST_CASE("the web account is told only of tables that hide something from it") {

@@ -24,6 +24,7 @@ TEST_CASE("whatever a target starts or stops is in the sender's audit trail unde
     const std::vector<std::string> ends{"}", ",}", "", "} x", "}}"};
     std::mt19937 random(1);
     AccountsFixture f;
+    f.api().runners = {"ann"};
     f.add_member("db1");
     std::size_t acted_on = 0;
     for (int i = 0; i < 4000; ++i) {
@@ -54,6 +55,7 @@ TEST_CASE("an order that is a message is logged under its id, also if the sender
     const std::string order =
         R"({"step":"start","run":")" + GENERATE(""s, "abcdef"s) + "\"}\nreboot\0"s;
     AccountsFixture f;
+    f.api().runners = {"ann"};
     f.as("ann").ask(R"({"op":"publish","topic":"hearsay/run","lifetime":)" + lifetime +
                         R"(,"size":)" + std::to_string(order.size()) + "}",
                     order);
@@ -67,6 +69,7 @@ TEST_CASE("an order that is a message is logged under its id, also if the sender
 
 TEST_CASE("the cancellation of a queued order is logged under the id in its topic") {
     AccountsFixture f;
+    f.api().runners = {"ann"};
     f.as("ann").ask(
         R"({"op":"publish","topic":"hearsay/ran/ab12/0/stop","lifetime":86400,"size":1})", "x");
     REQUIRE(f.audit.size() == 1);

@@ -166,7 +166,7 @@ TEST_CASE("who may not publish is told which key says so, and the payload is ski
 TEST_CASE("a changed list of administrators counts at once") {
     Fixture f;
     CHECK(f.ask(R"({"op":"connect","address":"h"})")["ok"] == true);
-    f.target.configuration.api.administrators = {"bob"};
+    f.target.configuration.api.administrators = f.target.configuration.api.keepers = {"bob"};
     CHECK(f.ask(R"({"op":"connect","address":"h"})")["error"]["code"] == "forbidden");
     CHECK_THAT(f.ask(R"({"op":"network.token"})")["error"]["message"].get<std::string>(),
                Catch::StartsWith("you may not perform the operation network.token: only root"));

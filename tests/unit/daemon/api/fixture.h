@@ -25,6 +25,11 @@ struct Fixture {
                  [](const std::string&) { return std::nullopt; }}}};
     Conversation conversation{hub, Peer{kAnn, kAnn, {}}};
 
+    Fixture() {
+        config::Api& api = target.configuration.api;
+        api.administrators = api.runners = api.keepers = {"ann"};
+    }
+
     void send(std::string_view bytes) { conversation.receive(bytes_of(bytes)); }
     // All that is in the backlog, taken.
     std::string take(Conversation& from) {
