@@ -46,19 +46,15 @@ void create(const Globals& globals, const NetworkOptions& options) {
     const config::NetworkPlan plan =
         has_plan ? load_plan(options.plan_file) : config::NetworkPlan{};
     Visit visit(globals);
-    const Json reply = has_plan ? create_from_plan(visit, options.name, plan, options.plan_file)
-                                : visit.ask("network.create", {{"name", options.name}});
+    Json reply = has_plan ? create_from_plan(visit, options.name, plan, options.plan_file)
+                          : visit.ask("network.create", {{"name", options.name}});
     std::string advice =
         has_plan ? "The join token admits the hosts in the file. On each of them, run: " +
                        config::hint::sudo() + "hearsay network join --replace\n"
                  : "Anyone who has the join token can join. On the other hosts, run: " +
                        config::hint::sudo() + "hearsay network join\n";
-    if (reply.contains("recovery") && !options.is_json)
-        advice +=
-            "\nIf this host is ever lost, `" + config::hint::sudo() +
-            "hearsay network keeper --recover` on another asks for this key.\n"
-            "Admin recovery key. Store it offline: anyone who has it controls the network.\n  " +
-            reply["recovery"].get<std::string>() + "\n";
+    if (reply.contains("recovery")) advice += recovery_advice(reply["recovery"].get<std::string>());
+    reply.erase("recovery");
     const std::string problems = create_planned_queues(visit, plan);
     print_token(reply, options.is_json, advice);
     if (!problems.empty())

@@ -31,7 +31,6 @@ void add_rotate(CLI::App& network, Globals& globals);
 void add_setup(CLI::App& app, Globals& globals);
 void add_config(CLI::App& app, Globals& globals);  // config, reload
 void add_rights(CLI::App& app, Globals& globals);
-void add_harden(CLI::App& config, Globals& globals);
 void add_prepare_image(CLI::App& app, Globals& globals);
 void add_backup(CLI::App& app, Globals& globals);  // backup, restore; after add_queue(): import
 void add_tags(CLI::App& app, Globals& globals);

@@ -267,7 +267,7 @@ void Runner::allow(const Undecided::Entry& entry, Rule& rule) {
     Event& event = *entry.event;
     if (is_run_question(event)) {
         // Who asks tries again for a moment.
-        return rule.is_held ? answer(event, "its file is gone", true)
+        return rule.is_held ? answer(event, "its file is gone or unsafe", true)
                             : orders_.answer(event, rule, authorizer_.cached().network());
     }
     has_news_ = true;

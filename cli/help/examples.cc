@@ -90,7 +90,7 @@ sudo hearsay network create office > token.txt
 # On each other host: join with that token
 sudo hearsay network join --token-file token.txt)"},
     {"network create", R"(
-# Create a network; store the recovery key that it prints in a safe place
+# Create a network; store the recovery key, which a terminal shows, in a safe place
 sudo hearsay network create office)"},
     {"network open", R"(
 # Join, or start, a network for experiments that needs no token
@@ -366,9 +366,6 @@ hearsay config check --as handlers deploy.toml)"},
     {"config show", R"(
 # Print the configuration that the daemon runs with, including the defaults
 hearsay config show)"},
-    {"config harden", R"(
-# See which users would lose which rights
-sudo hearsay config harden --dry-run)"},
     {"reload", R"(
 # Apply a changed configuration without a restart
 sudo hearsay reload)"},

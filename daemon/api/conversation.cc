@@ -19,7 +19,8 @@ std::vector<std::string> subjects_of(const ApiRequest& request) {
     const auto text = [&](std::string_view key) { return request.value_or(key, std::string()); };
     if (right == read || right == answer) return request.value_or("topics", api::Texts());
     if (right == get) return request.value_or("keys", api::Texts());
-    if (right == manage) return {text(request.op->takes("queue") ? "queue" : "group")};
+    if (right == create || right == manage)
+        return {text(request.op->takes("queue") ? "queue" : "group")};
     if (right == report) return {text("name")};
     return {right == set ? text("key") : ""};
 }
@@ -38,7 +39,7 @@ bool is_audited(const ApiRequest& request) {
     if (request.op->name == "network.plan") return false;  // each decision is, once it is made
     const ApiRight right = right_for(request);
     return right == ApiRight::manage || right == ApiRight::administer || right == ApiRight::keep ||
-           right == ApiRight::trust;
+           right == ApiRight::create;
 }
 
 // Whether nothing ends with the connection that has used it. In doubt, something does.
@@ -415,35 +416,21 @@ std::string Conversation::write_answer(const ApiRequest& request, AuditEntry& au
     return line;
 }
 
-// Grants are suspended on disk before the change, so that no crash can leave them in force for a
-// network that this caller has chosen.
+// Whoever may choose the network or its admin key is trusted, so the choice ends a suspension of
+// this host's grants.
 void Conversation::serve_minding_trust(const ApiRequest& request, AuditEntry& audit) {
     NodeAdministration& target = hub_.target();
-    const NetworkTrust before = target.trust();
     const auto authority = [&] {
         return std::pair(target.status().whole_network_id, target.keeping().keeper);
     };
-    const bool is_trusted = caller_.may(ApiRight::trust);
-    const NetworkTrust suspended{before.is_pinned, caller_.user()};
-    if (const auto refusal = is_trusted ? std::nullopt : target.set_trust(suspended)) {
-        audit.set_result(refusal->code);
-        return current_->output().reply_result(request, refusal);
-    }
     const auto former = authority();
     std::string line = write_answer(request, audit);
-    NetworkTrust after = before;
-    const bool is_changed = authority() != former;
-    if (is_changed) after = {before.is_pinned, is_trusted ? "" : caller_.user()};
     // If this fails they stay suspended, which `status` says.
-    if (after != target.trust()) target.set_trust(after);
+    if (authority() != former && !target.trust().changed_by.empty())
+        target.set_trust({target.trust().is_pinned, ""});
     if (target.trust().suspends_grants()) {
         audit.add("grants", "suspended");
         add_warning(line, sentence_of(untrusted_finding(target.trust())));
-    } else if (is_changed && !is_trusted && target.status().network) {
-        add_warning(line,
-                    "this was not done by root, so roles and names in `from` of handlers and in "
-                    "`files.senders` will grant nothing on this host until: " +
-                        config::hint::sudo() + "hearsay network trust");
     }
     current_->output().reply(line);
 }

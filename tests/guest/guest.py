@@ -74,6 +74,7 @@ def quick_start(a, b):
             else:
                 output = guest.run(command, f"{token}\n" if " join" in command else "y\n")
                 token = re.search(r"hearsay1-\w+", output)[0] if " create " in command else token
+    assert "api.keepers" in a.attempt("hearsay network token").stderr, "the operator's group has the token"
     assert "v2 is out" in subscriber.stdout.readline()
     subscriber.kill()
 
@@ -109,7 +110,7 @@ def add_and_upgrade(recipes, new):
     new.run(f"echo net.core.wmem_max={HIGHER_LIMIT} | sudo tee /etc/sysctl.d/60-hearsay.conf && "
             "sudo systemctl restart systemd-sysctl")
     upgrade = re.search(r"`(sudo apt install \S+)`", section(BACKUP, "Upgrades"))[1]
-    new.run(upgrade.replace("NEW", "*"), "y\n")
+    assert "What you have to do" in new.run(upgrade.replace("NEW", "*") + " 2>&1", "y\n")
     new.run("sudo hearsay wait --copies")
     assert numbers(new, LIMITS) == [BUFFER, HIGHER_LIMIT]
     soon(lambda: recipes.queue_on(new)["copies"] == 3, "three holders")

@@ -17,6 +17,9 @@ marker=words-of-a-later-run
 # as HOST USER LINE: also for accounts without a shell.
 as() { enter "$1" runuser -u "$2" -- bash -c "cd / && $3" </dev/null; }
 
+# grants HOST LINES: they go below [api].
+grants() { on_root "$1" "printf '[api]\n$2\n' >/etc/hearsay/conf.d/rights.toml && hearsay reload"; }
+
 # ann is a plain member of the group hearsay, without sudo; dan may read sealed files.
 installs() {
     on_root "$1" 'dpkg -i /root/hearsay*.deb && useradd -m -G hearsay ann && groupadd vault && useradd -G vault dan' &&
@@ -82,7 +85,9 @@ sealed_share() {
 logged() { says "$2" on_root "$1" "journalctl --no-pager -o cat -u ${3:-hearsay}"; }
 
 audit_trail() {
-    check "a: a plain member runs a command" soon says uid=0 as a ann 'hearsay run --to b -- id'
+    expect "a: lists give ann the rights to run and to use the admin key" grants a 'runners = ["ann"]\nkeepers = ["ann"]' ||
+        return 0
+    check "a: she runs a command" soon says uid=0 as a ann 'hearsay run --to b -- id'
     check "a: and exports the keeper key" as a ann 'hearsay network keeper export >/dev/null'
     check "a: the journal names who ran it" soon logged a 'audit: user=ann .*op=run .*program=id'
     check "a: who shared" soon logged a 'audit: user=ann .*op=share .*file=plain'
@@ -93,18 +98,15 @@ audit_trail() {
     check "a: no secret is in the journal" on_root a '! journalctl --no-pager -o cat | grep -E "hearsay(-keeper)?1-"'
 }
 
-hardening() {
+closed_by_default() {
     local line
-    check "a: the doctor names who is too powerful" on_root a 'hearsay doctor | grep "^open_administration: .* ann may"'
-    expect "a: harden says what she loses" says '^ann can no longer read the token' on a 'sudo hearsay config harden' ||
-        return 0
-    for line in 'network token' 'network leave' reload 'run --to b -- id'; do
+    for line in 'network token' 'network keeper export' 'network leave' reload 'run --to b -- id'; do
         check "a: ann is refused: $line" refuses 'may not' as a ann "hearsay $line"
     done
     check "a: she still publishes" as a ann 'hearsay publish deploy x'
     check "a: root still runs commands" says uid=0 on a 'sudo hearsay run --to b -- id'
-    check "a: the doctor is content" on_root a 'hearsay doctor --json | grep -c "\"open_" | grep -x 0'
-    check "a: a second time changes nothing" says 'Nothing to write' on a 'sudo hearsay config harden'
+    check "a: and creates a queue" as a ann 'hearsay queue create hers hers'
+    check "a: which root deletes" on_root a 'hearsay queue delete hers --yes'
 }
 
 # A check that passes makes its name resolve.
@@ -130,29 +132,12 @@ service_checks() {
 }
 
 local_root() {
-    expect "b: a plain member moves the host to her own network and gives it the role" \
-        as b ann 'hearsay network leave && hearsay network create mine && hearsay network role ops b' || return 0
-    check "b: her command is refused" soon refuses 'network trust' as b ann 'hearsay run -- touch /root/taken'
-    check "b: she cannot declare her network trusted" refuses 'may not' as b ann 'hearsay network trust'
-    check "b: the daemon and the handlers restart" on_root b 'systemctl restart hearsay hearsay-handlers'
-    check "b: it is still refused" soon refuses 'network trust' as b ann 'hearsay run -- touch /root/taken'
-    check "b: and has never run" on_root b 'test ! -e /root/taken'
-    check "b: root trusts the network" says '"mine"' on b 'sudo hearsay network trust'
-    check "b: now its roles count" soon says uid=0 as b ann 'hearsay run -- id'
-}
-
-# b has never had a grant. ann makes its network, and root grants a role afterwards.
-local_root_before_any_grant() {
-    expect "b: is reset, and root leaves the network to a plain member" on_root b \
-        'rm /etc/hearsay/handlers.d/run.toml && systemctl disable --now hearsay-files &&
-            hearsay prepare-image --delete-keeper-key && systemctl start hearsay' || return 0
-    expect "b: she creates one and takes the role" as b ann 'hearsay network create office && hearsay network role ops b' ||
-        return 0
-    check "b: setup refuses to grant it" refuses 'network trust' on_root b 'hearsay setup --allow-run @ops --no-start'
-    expect "b: root grants it by hand" on_root b 'systemctl restart hearsay && sed s/nobody/root/ /usr/share/hearsay/run.toml \
-        >/etc/hearsay/handlers.d/run.toml && systemctl restart hearsay-handlers' || return 0
-    check "b: her command is refused" soon refuses 'network trust' as b ann 'hearsay run -- touch /root/taken'
-    check "b: and has never run" on_root b 'test ! -e /root/taken'
+    local file=/etc/hearsay/handlers.d/run.toml
+    check "b: a plain member cannot move the host to her own network" refuses 'may not' as b ann 'hearsay network leave'
+    expect "b: she is given the file of a grant" on_root b "chown ann $file" || return 0
+    check "b: it is suspended" soon refuses "chown root $file" on_root b 'hearsay handlers'
+    check "b: and runs no command" on_root b '! hearsay run --to b -- touch /root/taken && test ! -e /root/taken'
+    check "b: until root owns it again" on_root b "chown root $file && hearsay config check"
 }
 
 # a has the old keeper key, as a thief would. It also stands in for the new keeper, with a second daemon.
@@ -214,11 +199,10 @@ done
 expect "a runs a command on b" forms_network || exit 0
 service_accounts
 sealed_share
+closed_by_default
 audit_trail
 service_checks
-hardening
 recovery
 local_root
-local_root_before_any_grant
 cloning
 purging

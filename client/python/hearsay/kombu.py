@@ -143,17 +143,18 @@ class Channel(virtual.Channel):
             is_ordered = is_of_socket_io or _is_for_results(queue)
             self._transient.setdefault(
                 queue, _Transient(queue, auto_delete, is_ordered, arguments.get("lifetime", math.inf), expires))
-        self._bind(queue, self._topic("", queue))
         if inbox := self._transient.get(queue):
             inbox.used_at = time.monotonic()
-        elif expires < math.inf:
+        elif expires < math.inf:  # first, since only an administrator may add it to a queue that exists
             self._let_expire(queue, math.ceil(expires))
+        self._bind(queue, self._topic("", queue))
 
     def _let_expire(self, queue: str, seconds: int) -> None:
         self._expiring[queue] = seconds
         if self._described(queue).get("expires") != seconds:
             try:
-                self._call(lambda client: client.create_queue(self._name(queue), expires=seconds))
+                self._call(lambda client: client.create_queue(self._name(queue), self._topic("", queue),
+                                                              expires=seconds))
             except Refused as error:  # the queue works, also without the right to change it
                 if error.retryable:
                     raise
@@ -164,10 +165,10 @@ class Channel(virtual.Channel):
         seconds = self._expiring.get(queue)
         if seconds is None or self._described(queue):
             return
+        self._let_expire(queue, seconds)
         for pattern, bound in list(self._bindings):
             if bound == queue:
                 self._bind(queue, pattern)
-        self._let_expire(queue, seconds)
 
     @_retryable_as_closed()
     def queue_bind(self, queue: str, exchange: str = "", routing_key: str = "", **_: Any) -> None:
@@ -186,7 +187,7 @@ class Channel(virtual.Channel):
         if inbox := self._transient.get(queue):
             inbox.bind(pattern, self._path)
             return
-        if pattern not in self._described(queue).get("topics", ()):  # only a change needs the right `manage`
+        if pattern not in self._described(queue).get("topics", ()):  # only a change needs a right
             self._call(lambda client: client.create_queue(self._name(queue), pattern))
         self._bindings[pattern, queue] = None
 

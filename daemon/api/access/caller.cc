@@ -15,7 +15,7 @@ std::string refused_action(const ApiRequest& request, ApiRight right) {
     if (right == answer && request.find<std::string>("group") != nullptr) return "join a group";
     if (request.op->name == "subscribe" && request.find<std::string>("queue") != nullptr) {
         if (right == answer) return "work on a queue";
-        if (right == manage)
+        if (right == create)
             return "create a queue or add patterns to it, as `hearsay queue create` does";
     }
     const std::string name(request.op->name);

@@ -6,6 +6,7 @@
 #include "api/rules.h"
 #include "config/text/hint.h"
 #include "config/validate.h"
+#include "daemon/api/answers/planned_network.h"
 #include "daemon/api/lines/sync.h"
 #include "daemon/api/output/reply.h"
 #include "daemon/messaging/hosts/known_hosts.h"
@@ -112,6 +113,8 @@ std::optional<ApiError> check_acls(const KeepingSnapshot& keeping, const api::Te
     if (const auto problem = gossip::put_in_order(roles)) return error_of(*problem);
     if (!std::ranges::all_of(topics, wire::is_valid_topic)) return error_of(refusals::kBadTopic);
     if (roles.empty()) return std::nullopt;
+    for (const std::string& topic : topics)
+        if (auto error = refuse_doubtful_acl(topic)) return error;
     const bool is_met = std::ranges::any_of(keeping.hosts, [&](const KeepingSnapshot::Host& host) {
         return host.standing == gossip::Standing::in &&
                std::ranges::find_first_of(host.roles, roles) != host.roles.end();

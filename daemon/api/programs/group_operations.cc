@@ -145,7 +145,7 @@ void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& 
     const bool changes_queue = group.is_queue && queues_.would_change(wanted);
     const bool widens_queue = changes_queue && queues_.exists(group.name);
     auto why = output.caller().refuse(request, ApiRight::answer, group.key());
-    if (!why && changes_queue) why = output.caller().refuse(request, ApiRight::manage, group.name);
+    if (!why && changes_queue) why = output.caller().refuse(request, ApiRight::create, group.name);
     // A worker that names only its queue would otherwise wait for ever.
     const api::Texts topics = request.topics.empty() ? queues_.topics_of(group.name) : api::Texts();
     const auto may_read = [&](const std::string& one) { return client.may(ApiRight::read, one); };

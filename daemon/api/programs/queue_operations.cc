@@ -221,6 +221,7 @@ void QueueOperations::create(const CreateQueueRequest& request, Output& output) 
     QueueOrder order = order_from(request.settings);
     order.since = request.since;
     order.is_privileged = output.caller().is_service("");
+    order.may_change_settings = output.caller().may(ApiRight::manage, order.name);
     if (request.holders) {
         const KnownHosts known(node_);
         std::vector<std::string> warnings;

@@ -20,6 +20,7 @@ struct QueueOrder {
     std::optional<std::uint64_t> max_running{};  // 0 removes the limit
     std::optional<api::JobRate> max_rate{};      // likewise
     std::optional<bool> is_keyed{};
+    bool may_change_settings = true;  // of a queue that exists; else it only adds patterns
 
     bool sets_limit_or_keys() const {
         return max_running > 0U || max_rate > api::JobRate{} || is_keyed == true;

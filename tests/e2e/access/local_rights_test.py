@@ -12,8 +12,10 @@ from support import machine
 from support.api import Refused
 from support.harness import Case, alive
 from support.jobs import Worker, count_on, fail, publish
+from support.uids import note_untrusted_change
 from support.waiting import eventually
 
+QUIET = "[discovery]\nbeacon = false\n"  # with it, the keys above it belong to [api]
 ACCOUNTS = {"ann": 61001, "bob": 61002, "_hearsay-web": 61003, "_hearsay-files": 61004}
 
 
@@ -51,7 +53,7 @@ class Rights(Case):
         self.assertEqual(caught.exception.code, "forbidden")
 
     def test_service_accounts_neither_administer_nor_read_runs(self):
-        config = 'publishers = ["_hearsay-files", "ann"]\n[discovery]\nbeacon = false\n'
+        config = 'runners = ["_hearsay-files", "ann"]\n[discovery]\nbeacon = false\n'
         alpha, = self.network_of("alpha", config=config)
         alpha.call("publish", b"{}\nsecret\0", topic="hearsay/run", lifetime=86400)
         for user in ("_hearsay-files", "_hearsay-web"):
@@ -100,10 +102,66 @@ class Rights(Case):
                              {"ann"}, op)
         self.assertIn(f"a key is blocked by its failed job {job}", str(call_as("bob", alpha, "status")))
 
-    def test_who_may_not_publish_does_not_get_the_keeper_key(self):
-        alpha, = self.network_of("alpha", config='publishers = ["ann"]\n[discovery]\nbeacon = false\n')
-        self.assert_forbidden("bob", alpha, "network.keeper", step="export")
-        self.assertIn("token", call_as("ann", alpha, "network.keeper", step="export"))
+    def test_secrets_runs_and_administration_are_closed_until_a_list_names_the_user(self):
+        alpha, = self.network_of("alpha")
+        asked = {"keepers": ("network.keeper", None, {"step": "export"}), "administrators": ("reload", None, {}),
+                 "runners": ("ask", b"", {"topic": "hearsay/run"})}
+        hardened = "".join(f'{key} = ["root"]\n' for key in asked)
+        empty = "".join(f"{key} = []\n" for key in asked)
+        for config in ("", empty, hardened, *(f'{key} = ["ann"]\n' for key in asked)):
+            alpha.write_config(config + QUIET)
+            alpha.call("reload")
+            call_as("ann", alpha, "publish", b"", topic="t")
+            for key, (op, payload, keys) in asked.items():
+                self.assert_forbidden("bob", alpha, op, payload, **keys)
+                if config == f'{key} = ["ann"]\n':
+                    call_as("ann", alpha, op, payload, **keys)
+                else:
+                    self.assert_forbidden("ann", alpha, op, payload, **keys)
+
+    def test_a_program_declares_its_queue_at_each_start_but_does_not_change_it(self):
+        alpha, = self.network_of("alpha")
+        for topic in ("mail/a", "mail/a", "mail/b"):
+            call_as("ann", alpha, "queue.create", queue="mail", topics=[topic], max_jobs=50, expires=3600)
+        call_as("bob", alpha, "subscribe", queue="other", topics=["other"])
+        for keys in ({"max_jobs": 1}, {"max_bytes": 1}, {"expires": 1}, {"max_running": 1}, {"max_rate": 1},
+                     {"keyed": True}, {"holders": ["alpha"]}):
+            self.assert_forbidden("ann", alpha, "queue.create", queue="mail", topics=["mail/c"], **keys)
+        for op in ("queue.pause", "queue.purge", "queue.delete"):
+            self.assert_forbidden("ann", alpha, op, queue="mail")
+        mail = next(queue for queue in alpha.call("queues")["queues"] if queue["name"] == "mail")
+        self.assertEqual((mail["topics"], mail["max_jobs"]), (["mail/a", "mail/b"], 50))
+        alpha.call("queue.set", queue="mail", topics=["mail/a"])
+        call_as("ann", alpha, "queue.create", queue="mail", topics=["mail/a"])
+        self.assert_forbidden("ann", alpha, "queue.create", queue="mail", topics=["mail/c"])
+        self.assertRegex(alpha.log, "audit: user=ann .*op=queue.create .*result=ok")
+
+    def test_a_rule_that_cannot_be_understood_closes_and_the_daemon_starts(self):
+        table = '[[api.topic]]\nmatch = "%s"\nread = %s\n'
+        for number, (config, op, keys, cause) in enumerate((
+                ("publishers = []\n", "set", {"key": "k", "value": "v"}, "an empty list allows only root"),
+                (table % ("db/*", "[]"), "subscribe", {"topics": ["db/x"]}, "an empty list allows only root"),
+                (table % ("db/#", '["bob"]'), "subscribe", {"topics": ["db/x"]}, 'also closes ["db/*"]'),
+                (table % ("a, db/x", '["bob"]'), "subscribe", {"topics": ["db/x"]}, 'also closes ["a", "db/x"]'),
+                ('[[api.account]]\nusers = ["anne"]\n', "subscribe", {"topics": ["t"]}, "no user anne"))):
+            alpha, = self.network_of(f"alpha{number}", config=config + QUIET)
+            self.assert_forbidden("ann", alpha, op, **keys)
+            alpha.call(op, **keys)
+            self.assertIn(cause, alpha.log)
+            self.assertIn(cause, alpha.command("config", "check", alpha.config_file).stderr)
+        self.assertRaisesRegex(Refused, "account that this host does not know", call_as, "ann", alpha, op, **keys)
+
+    def test_an_acl_that_would_protect_nothing_is_refused(self):
+        alpha, = self.network_of("alpha")
+        alpha.call("network.role", member="alpha", name="ops")
+        fresh = self.daemon("fresh").start()
+        for pattern in ("deploy/#", "deploy.>", "a/+/b", "a,b", "deploy "):
+            self.assertRaisesRegex(Refused, "^bad_topic", alpha.call, "network.allow", topic=pattern, roles=["ops"])
+            self.assertRaisesRegex(Refused, "^bad_topic", fresh.call, "network.plan", topic=pattern, roles=["ops"])
+        done = alpha.command("network", "allow", "deploy/#", "ops")
+        self.assertEqual((done.returncode, "'deploy/*'" in done.stderr), (1, True))
+        self.assertEqual(alpha.call("network.rules")["topics"], [])
+        alpha.call("network.allow", topic="deploy/#", roles=[])
 
     def test_a_wildcard_takes_no_run_and_a_held_key_is_not_overwritten(self):
         alpha, = self.network_of("alpha")
@@ -117,7 +175,7 @@ class Rights(Case):
             self.assertIn("would overwrite it", done.stderr)
 
     def test_every_host_logs_who_decided_what_at_any_level(self):
-        alpha, web = self.network_of("alpha", "web1", config='[log]\nlevel = "error"\n')
+        alpha, web = self.network_of("alpha", "web1", config=f'keepers = ["ann"]\n{QUIET}[log]\nlevel = "error"\n')
         token = call_as("ann", alpha, "network.token")["token"]
         recovery = call_as("ann", alpha, "network.keeper", step="export")["token"]
         for role in ("ops", "db"):
@@ -148,7 +206,7 @@ class Rights(Case):
         self.assertIn("there is no user anne", alpha.log)
 
     def test_every_host_logs_who_recovered_the_keeper_key(self):
-        alpha, web = self.network_of("alpha", "web1")
+        alpha, web = self.network_of("alpha", "web1", config=f'keepers = ["bob"]\n{QUIET}')
         line = alpha.call("network.keeper", step="export")["token"]
         call_as("bob", web, "network.keeper", step="recover", keeper=line)
         eventually(lambda: re.search(r"audit: .*web1.* user bob\)", alpha.log), "the user in the other log")
@@ -159,11 +217,9 @@ class Rights(Case):
         def untrusted():
             return alpha.call("network.rules").get("untrusted", "")
 
-        alpha.call("network.pin")
-        call_as("ann", alpha, "network.leave")
-        eventually(lambda: not alpha.call("network.show")["leaving"], "it has left")
-        call_as("ann", alpha, "network.create", name="mine")
-        alpha.stop(signal.SIGKILL)
+        self.assert_forbidden("ann", alpha, "network.leave")
+        alpha.stop()
+        note_untrusted_change(alpha.state, "ann")
         alpha.start().call("network.pin")
         self.assertIn("the user ann", untrusted())
         self.assertIn("network trust", alpha.command("status").stdout)

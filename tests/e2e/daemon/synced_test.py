@@ -12,6 +12,7 @@ import unittest
 from support.api import Refused
 from support.bad_days import DAY, findings, switch_off
 from support.harness import HEARSAY
+from support.homes import Home
 from support.host import ROOT
 from support.jobs import queue_on
 from support.kept import keep, kept, limit_files
@@ -339,13 +340,12 @@ class Synced(RunCase):
                 b.do("files", "--remove", "app.pkg")
 
     def test_a_drop_in_is_on_disk_with_its_new_directory(self):
-        a = self.daemon("alpha").start()
+        home = Home(self, "alpha").start()
         log = f"{self.folder}/strace"
         open(log, "w").close()
-        with self.promise(Disk(log), "config harden", "alpha/conf.d/*.toml"):
-            subprocess.run([*strace_words(log, SLOW), HEARSAY, "--socket", a.folder / "api", "config", "harden",
-                            a.config_file], env={**os.environ, **a.environment}, check=True,
-                           stdout=subprocess.DEVNULL, timeout=PATIENCE)
+        with self.promise(Disk(log), "setup", "alpha/.config/hearsay/conf.d/*.toml"):
+            subprocess.run([*strace_words(log, SLOW), HEARSAY, "setup", "--create", "office", "--tag", "app=web"],
+                           env=home.environment, check=True, stdout=subprocess.DEVNULL, timeout=PATIENCE)
 
     def writes(self, a):
         """One request for each file."""

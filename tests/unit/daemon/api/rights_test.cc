@@ -18,13 +18,13 @@ std::array<config::Api, 7> configurations() {
     std::array<config::Api, 7> all;  // the first is the default
     all[1].publishers = {"bob"};
     all[2].administrators = {"bob"};
-    all[3].administrators = all[3].keepers = all[3].runners = {"root"};  // config harden
+    all[3].administrators = all[3].keepers = all[3].runners = {"root"};
     all[4].publishers = all[4].administrators = {"ann"};
     all[4].runners = all[4].keepers = {"bob"};
     all[5].publishers = {"ann"};
     all[5].topics = {{"db/*", {"bob"}, {"bob"}}, {"hearsay/r*", {}, {"bob"}}};
     all[6].publishers = {kWebUser, kFilesUser, "@hearsay"};
-    all[6].administrators = all[6].runners = {kFilesUser, "@hearsay"};
+    all[6].administrators = all[6].runners = all[6].keepers = {kFilesUser, "@hearsay"};
     return all;
 }
 
@@ -32,10 +32,10 @@ constexpr Allowed kAnybody{"abwf", "abwf", "abwf", "abwf", "abwf", "abwf", "abwf
 constexpr Allowed kReaders{"ab", "ab", "ab", "ab", "ab", "ab", "ab"};
 constexpr Allowed kPublishers{"ab", "b", "ab", "ab", "a", "a", "abw"};
 constexpr Allowed kAnswerers{"ab", "b", "ab", "ab", "a", "a", "ab"};
-constexpr Allowed kRunners{"ab", "b", "ab", "", "b", "", "ab"};
-constexpr Allowed kRunReaders{"ab", "ab", "ab", "", "b", "ab", "ab"};
-constexpr Allowed kAdministrators{"ab", "ab", "b", "", "a", "ab", "ab"};
-constexpr Allowed kKeepers{"ab", "b", "b", "", "b", "a", "ab"};
+constexpr Allowed kRunners{"", "", "", "", "b", "", "ab"};
+constexpr Allowed kAdministrators{"", "", "b", "", "a", "", "ab"};
+constexpr Allowed kAdministratorsAndFiles{"f", "f", "bf", "f", "af", "f", "abf"};
+constexpr Allowed kKeepers{"", "", "", "", "b", "", "ab"};
 constexpr Allowed kDbReaders{"ab", "ab", "ab", "ab", "ab", "b", "ab"};
 constexpr Allowed kDbWriters{"ab", "b", "ab", "ab", "a", "b", "abw"};
 constexpr Allowed kOnlyFiles{"f", "f", "f", "f", "f", "f", "f"};
@@ -71,8 +71,8 @@ constexpr RightsRow kRightsRows[] = {
     {"answer", R"("topics":["hearsay/files"])", kOnlyFiles},
     {"subscribe", R"("topics":["*"])", kReaders},
     {"subscribe", R"("topics":["t","db/*"])", kDbReaders},
-    {"subscribe", R"("topics":["hearsay/run"])", kRunReaders},
-    {"subscribe", R"("topics":["hearsay/ran/*"])", kRunReaders},
+    {"subscribe", R"("topics":["hearsay/run"])", kRunners},
+    {"subscribe", R"("topics":["hearsay/ran/*"])", kRunners},
     {"subscribe", R"("topics":["hearsay/files"])", kFilesReaders},
     {"unsubscribe", "", kAnybody},
     {"confirm", R"("message":"m")", kAnybody},
@@ -89,7 +89,7 @@ constexpr RightsRow kRightsRows[] = {
     {"queues", "", kAnybody},
     {"queue.jobs", R"("queue":"q")", kAnybody},
     {"queue.find", R"("queue":"q","job_id":"j")", kAnybody},
-    {"queue.create", R"("queue":"q")", kAdministrators},
+    {"queue.create", R"("queue":"q")", kAnswerers},
     {"queue.set", R"("queue":"q","attempts":3)", kAdministrators},
     {"queue.pause", R"("queue":"q")", kAdministrators},
     {"queue.resume", R"("queue":"q")", kAdministrators},
@@ -119,7 +119,7 @@ constexpr RightsRow kRightsRows[] = {
     {"withdraw", R"("message":"000000")", kRunners},
     {"run.record", R"("run":"abcdef","command":["id"])", kRunners},
     {"runs", "", kAnybody},
-    {"health.report", R"("name":"files")", {"abf", "abf", "bf", "f", "af", "abf", "abf"}},
+    {"health.report", R"("name":"files")", kAdministratorsAndFiles},
     {"ping", "", kAnybody},
     {"short", "", kAnybody},
     {"version", "", kAnybody},
@@ -148,9 +148,9 @@ constexpr RightsRow kRightsRows[] = {
     {"leave", "", kAdministrators},
     {"network.show", "", kAnybody},
     {"network.rules", "", kAnybody},
-    {"network.pin", "", {"abf", "abf", "bf", "f", "af", "abf", "abf"}},
-    {"network.trust", "", {"", "", "b", "", "b", "", "ab"}},
-    {"network.replace", R"("token":"t")", {"", "", "b", "", "b", "", "ab"}},
+    {"network.pin", "", kAdministratorsAndFiles},
+    {"network.trust", "", kKeepers},
+    {"network.replace", R"("token":"t")", kKeepers},
     {"network.plan", R"("topic":"t","roles":["ops"])", kKeepers},
     {"network.create", R"("name":"n")", kKeepers},
     {"network.open", R"("name":"n")", kKeepers},
@@ -348,7 +348,7 @@ TEST_CASE("a wildcard gets only what its account may read, live, replayed and ke
     CHECK(f.sees_order("bob"));
     CHECK_FALSE(f.sees_order("ann"));
     f.api().runners.clear();
-    CHECK(f.sees_order("ann"));
+    CHECK_FALSE(f.sees_order("bob"));
     CHECK_FALSE(f.sees_order(kWebUser));
     CHECK_FALSE(f.sees_order(kFilesUser));
 
@@ -450,51 +450,44 @@ TEST_CASE("a key that a service maintains is not set behind its back", "[rights]
     CHECK(f.target.own_values["services"].text == "{}");
 }
 
-TEST_CASE("grants are suspended when a plain member changes a pinned network", "[rights]") {
+TEST_CASE("suspended grants stay so until a keeper trusts or chooses a network", "[rights]") {
     AccountsFixture f;
     const std::string create = R"({"op":"network.create","name":"mine"})";
-    const auto is_trusted = [&] {
-        return !f.as("bob").ask(R"({"op":"network.rules"})").contains("untrusted");
-    };
     f.as("root").ask(create);
-    f.as(kFilesUser).ask(R"({"op":"network.pin"})");
-    CHECK(is_trusted());
-    f.as("ann").ask(R"({"op":"network.join","token":"the same"})");
-    CHECK(is_trusted());
-
-    f.target.calls.clear();
-    CHECK_THAT(f.as("ann").ask(create)["warnings"][0].get<std::string>(),
-               Catch::Contains("network trust"));
-    CHECK(f.target.calls == std::vector<std::string>{"trust ann", "create mine"});
-    CHECK_THAT(f.audit.back(), Catch::EndsWith("grants=suspended result=ok"));
+    f.target.node_trust = {GENERATE(false, true), "ann"};
+    CHECK(f.as("ann").refusal(create) == "forbidden");
     f.as("root").ask(R"({"op":"network.pin"})");
     f.as("root").ask(R"({"op":"network.join","token":"the same"})");
+    CHECK_THAT(f.audit.back(), Catch::EndsWith("grants=suspended result=ok"));
     CHECK_THAT(f.as("bob").ask(R"({"op":"network.rules"})")["untrusted"].get<std::string>(),
                Catch::Contains("ann") && Catch::Contains("network trust"));
 
-    SECTION("until root trusts it") { f.as("root").ask(R"({"op":"network.trust"})"); }
-    SECTION("until a listed administrator chooses a network") {
-        f.api().administrators = {"bob"};
+    SECTION("root trusts it") { f.as("root").ask(R"({"op":"network.trust"})"); }
+    SECTION("a listed keeper chooses a network") {
+        f.api().keepers = {"bob"};
         f.as("bob").ask(create);
     }
-    CHECK(is_trusted());
+    CHECK_FALSE(f.as("bob").ask(R"({"op":"network.rules"})").contains("untrusted"));
 }
 
-TEST_CASE("a first grant does not go to a network that a plain member has chosen", "[rights]") {
+TEST_CASE("the user of hearsay-handlers gives no orders and is no administrator", "[rights]") {
     AccountsFixture f;
-    CHECK_THAT(f.as("ann")
-                   .ask(R"({"op":"network.create","name":"mine"})")["warnings"][0]
-                   .get<std::string>(),
-               Catch::Contains("network trust"));
-    f.as("root").ask(R"({"op":"network.pin"})");
-    CHECK_THAT(f.as("root").ask(R"({"op":"network.rules"})")["untrusted"].get<std::string>(),
-               Catch::Contains("ann"));
+    f.unit_of_bob = "hearsay-handlers";
+    for (const char* const request :
+         {R"({"op":"ask","topic":"hearsay/run","size":0})", R"({"op":"reload"})",
+          R"({"op":"publish","topic":"hearsay/ran/1/stop","size":0})"})
+        CHECK(f.as("bob").refusal(request) == "forbidden");
+    CHECK(f.as("bob").refusal(R"({"op":"network.pin"})").empty());
 }
 
 TEST_CASE("a service that root runs under another user keeps its reserved names", "[rights]") {
     const auto [unit, request] = GENERATE(table<std::string, std::string>(
         {{"hearsay-handlers", R"({"op":"answer","topics":["hearsay/run"]})"},
          {"hearsay-handlers", R"({"op":"publish","topic":"hearsay/ran/1","size":0})"},
+         {"hearsay-handlers", R"({"op":"subscribe","topics":["hearsay/run"]})"},
+         {"hearsay-handlers", R"({"op":"health.report","name":"handlers"})"},
+         {"hearsay-services", R"({"op":"health.report","name":"services"})"},
+         {"hearsay-files", R"({"op":"health.report","name":"files"})"},
          {"hearsay-files", R"({"op":"answer","topics":["hearsay/files"]})"},
          {"hearsay-files", R"({"op":"publish","topic":"hearsay/files/whole","size":0})"},
          {"hearsay-files", R"({"op":"set","key":"hearsay/files","value":"v"})"}}));
@@ -535,6 +528,7 @@ TEST_CASE("who may not publish asks for links without a payload", "[rights]") {
 
 TEST_CASE("the record of a run is its user's and root's to write", "[rights]") {
     AccountsFixture f;
+    f.api().runners = {"ann", "bob"};
     const std::string record = R"({"op":"run.record","run":"abcdef","command":["id"]})";
     CHECK(f.as("ann").refusal(record).empty());
     CHECK(f.as("bob").refusal(record) == "not_yours");
@@ -544,16 +538,9 @@ TEST_CASE("the record of a run is its user's and root's to write", "[rights]") {
     CHECK(f.as("root").refusal(record).empty());
 }
 
-TEST_CASE("a network is not changed if its grants cannot be suspended on disk", "[rights]") {
-    AccountsFixture f;
-    f.target.node_trust.is_pinned = true;
-    f.target.trust_error = refusals::kCannotWriteState;
-    CHECK(f.as("ann").refusal(R"({"op":"network.leave"})") == refusals::kCannotWriteState.code);
-    CHECK(f.target.calls == std::vector<std::string>{"trust ann"});
-}
-
 TEST_CASE("privileged requests are logged with user, subject and result", "[audit]") {
     AccountsFixture f;
+    f.api().keepers = {"ann"};
     const std::string key = crypto::to_text(f.add_member("db1"));
     auto& ann = f.as("ann");
     ann.ask(R"({"op":"status"})");
@@ -577,6 +564,7 @@ TEST_CASE("privileged requests are logged with user, subject and result", "[audi
 TEST_CASE("a run is logged once for each host, and without its arguments", "[audit]") {
     using namespace std::string_literals;
     AccountsFixture f;
+    f.api().runners = {"ann"};
     const std::string db1 = crypto::to_text(f.add_member("db1"));
     const std::string db2 = crypto::to_text(f.add_member("db2"));
     auto& ann = f.as("ann");
@@ -606,6 +594,7 @@ TEST_CASE("a run is logged once for each host, and without its arguments", "[aud
 
 TEST_CASE("no account fills the log by asking to withdraw", "[audit]") {
     RightsFixture f;
+    f.api().runners = {"ann"};
     auto& web = f.as(kWebUser);
     for (const std::string message : {"000000", "ffffff"})
         for (int i = 0; i < 7; ++i) web.ask(R"({"op":"withdraw","message":")" + message + "\"}");

@@ -12,6 +12,8 @@ namespace {
 using Words = std::vector<std::string>;
 
 struct SelectionFixture : AccountsFixture {
+    SelectionFixture() { api().administrators = api().keepers = {"ann"}; }
+
     gossip::MemberSnapshot& add(const std::string& name, std::vector<config::Tag> tags = {},
                                 const std::string& signed_name = "") {
         add_member(name, signed_name);

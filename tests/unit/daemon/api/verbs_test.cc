@@ -21,12 +21,14 @@ struct Fixture {
                {[this] { return now; },
                 900,
                 {[](const std::string& name) -> std::optional<uid_t> {
+                     if (name == "ann") return kAnn;
                      return name.starts_with('_') ? 950 : 2000;
                  },
                  [](const std::string&) { return std::nullopt; }}}};
     std::optional<Conversation> conversation;
 
     Fixture() {
+        target.configuration.api.administrators = target.configuration.api.keepers = {"ann"};
         conversation.emplace(hub, Peer{kAnn, kAnn, {}});
         for (const char* const name : {"alpha", "beta", "gamma"}) {
             gossip::MemberSnapshot member;
