@@ -12,7 +12,7 @@ import sys
 import traceback
 
 from compat_run import CompatRun, Job, chosen
-from differences import LIST, differences_of, is_within
+from differences import LIST, differences_of, is_within, not_run_of
 from release import GOLDEN, Build, newest_release, release, this_tree
 from released_tests import tests_of
 from scenarios import SCENARIOS
@@ -70,10 +70,10 @@ def main() -> int:
         signal.signal(number, lambda *_: sys.exit(130))
     print(f"== release {commit}: building, which takes minutes the first time", file=sys.stderr, flush=True)
     old, new = release(commit), this_tree()
-    jobs, listed = scenario_jobs(), differences_of(commit)
+    jobs, listed, not_run = scenario_jobs(), differences_of(commit), not_run_of(commit)
     has_only_scenarios = set(options.names) <= {"scenarios", *BY_NAME}
     if not has_only_scenarios:
-        tests = tests_of(old, new)
+        tests = tests_of(old, new, set(not_run))
         for each in listed:
             if not any(is_within(each.case, test.name) for test in tests):
                 sys.exit(f"compat: {LIST.name} lists {each.case}, which is no test of {commit}")
@@ -84,6 +84,8 @@ def main() -> int:
     wanted = chosen(jobs, options.names, options.all)
     is_timed = has_only_scenarios and 1 in (options.jobs, len(wanted))
     verdicts = CompatRun(new.build.resolve(), commit, wanted, listed, options.jobs, is_timed).verdicts()
+    if "tests" in options.names:
+        print(*(f"not run  {name}: {reason}" for name, reason in not_run.items()), sep="\n")
     if left_out := len(chosen(jobs, options.names, is_all=True)) - len(wanted):
         print(f"tests that only --all runs: {left_out}")
     print(", ".join(f"{count} {verdict}" for verdict, count in collections.Counter(verdicts).most_common()))

@@ -11,6 +11,7 @@ LIST = pathlib.Path(__file__).with_name("expected_differences.toml")
 CHANGELOG = ROOT / "CHANGELOG.md"
 KINDS = ("break", "sentence", "internals")
 KEYS = {"cases", "kind", "reason", "fails_with"}
+KEYS_IF_NOT_RUN = {"not_run", "kind", "reason"}
 OPTIONAL_KEYS = {"by_chance", "changelog"}
 QUOTATION_WORDS_MIN = 4  # fewer make no statement, and are found in any page
 
@@ -49,18 +50,39 @@ def is_in_changelog(quotation: str) -> bool:
     return len(words) >= QUOTATION_WORDS_MIN and " ".join(words) in " ".join(CHANGELOG.read_text().split())
 
 
-def differences_of(commit: str, file: pathlib.Path = LIST) -> list[Difference]:
-    found = []
-    for entry in tomllib.loads(file.read_text()).get(commit, []):
-        if entry.keys() - OPTIONAL_KEYS != KEYS or not all(entry.values()) or entry["kind"] not in KINDS:
-            raise ValueError(f"{file.name}: an entry needs {', '.join(sorted(KEYS))}, and one of the kinds "
+def entries_of(commit: str, file: pathlib.Path) -> list[dict]:
+    entries = tomllib.loads(file.read_text()).get(commit, [])
+    for entry in entries:
+        keys = KEYS_IF_NOT_RUN if "not_run" in entry else KEYS
+        if entry.keys() - OPTIONAL_KEYS != keys or not all(entry.values()) or entry["kind"] not in KINDS:
+            raise ValueError(f"{file.name}: an entry needs {', '.join(sorted(keys))}, and one of the kinds "
                              f"{', '.join(KINDS)}: {entry}")
         if entry["kind"] == "break" and not is_in_changelog(entry.get("changelog", "")):
             raise ValueError(f"{file.name}: a break needs `changelog`, a quotation of at least {QUOTATION_WORDS_MIN} "
                              f"words from CHANGELOG.md: {entry}")
-        found += [Difference(case, entry["kind"], entry["reason"], entry["fails_with"], "by_chance" in entry)
-                  for case in entry["cases"]]
-    return found
+    return entries
+
+
+def differences_of(commit: str, file: pathlib.Path = LIST) -> list[Difference]:
+    return [Difference(case, entry["kind"], entry["reason"], entry["fails_with"], "by_chance" in entry)
+            for entry in entries_of(commit, file) for case in entry.get("cases", [])]
+
+
+def not_run_of(commit: str, file: pathlib.Path = LIST) -> dict[str, str]:
+    """Returns the reason for each test or method that is not run with this tree's libraries."""
+    return {name: entry["reason"] for entry in entries_of(commit, file) for name in entry.get("not_run", [])}
+
+
+def remove_methods(folder: pathlib.Path, methods: set[str]) -> None:
+    """Renames those test methods in a copy of the release's tests, so that unittest does not find them."""
+    missing = set(methods)
+    for file in folder.rglob("*.py"):
+        text = file.read_text()
+        for method in (each for each in methods if f"def {each}(" in text):
+            file.write_text(file.read_text().replace(f"def {method}(", f"def not_run_{method}("))
+            missing.discard(method)
+    if missing:
+        raise ValueError(f"{LIST.name}: the release has no test method {', '.join(sorted(missing))}")
 
 
 def is_within(case: str, name: str) -> bool:

@@ -9,7 +9,7 @@ import unittest
 
 from compat import exit_code_of
 from compat_run import ONLY_WITH_ALL, CompatRun, Job, chosen
-from differences import CHANGELOG, Difference, differences_of
+from differences import CHANGELOG, Difference, differences_of, remove_methods
 from release import GOLDEN
 from released_tests import in_parts
 
@@ -101,6 +101,14 @@ class Verdicts(unittest.TestCase):
                 print('[[1234567]]\ncases = ["a"]\nfails_with = "b"\nreason = "c"\nkind = "break"', line, sep="\n",
                       file=file, flush=True)
                 self.assertEqual(len(differences_of("1234567", pathlib.Path(file.name))), 1)
+
+    def test_only_the_named_methods_are_removed(self):
+        with tempfile.TemporaryDirectory() as folder:
+            script = pathlib.Path(folder, "some_test.py")
+            script.write_text("def test_old(self): pass\ndef test_old_and_new(self): pass\n")
+            remove_methods(script.parent, {"test_old"})
+            self.assertEqual(script.read_text(), "def not_run_test_old(self): pass\ndef test_old_and_new(self): pass\n")
+            self.assertRaisesRegex(ValueError, "test_old$", remove_methods, script.parent, {"test_old"})
 
     def test_what_is_left_out_runs_with_all_or_by_its_name(self):
         tests = [Job(name, [], "", {"tests", label}) for name, label in

@@ -10,6 +10,7 @@ import pathlib
 import shutil
 
 from compat_run import ONLY_WITH_ALL, Job, of_case
+from differences import remove_methods
 from release import ROOT, Build, run, unpack
 from run import known_tests
 
@@ -54,12 +55,14 @@ def in_parts(test: Job) -> list[Job]:
     return [of_case(test, f"{test.name}.{case}") for case in cases] or [test]
 
 
-def tests_of(old: Build, new: Build) -> list[Job]:
+def tests_of(old: Build, new: Build, not_run: set[str]) -> list[Job]:
+    """`not_run` has the names of tests, and of methods, that are left out where they would use this tree's libraries."""
     place = new.build.resolve() / "compat" / old.commit
     listing = place / "listing"
     run("cmake", "--preset", "dev", "-B", listing, cwd=old.source)
     released = copy_of(old, place / "released")
     upgraded = with_shipped_files(new, copy_of(old, place / "upgraded"))
+    remove_methods(upgraded / "tests", {name for name in not_run if name.startswith("test_")})
 
     def placed(test: Job, suffix: str, tree: pathlib.Path, programs: Build, library: Build) -> Job:
         def moved(text: str) -> str:
@@ -81,4 +84,4 @@ def tests_of(old: Build, new: Build) -> list[Job]:
         tests += [placed(test, "", released, new, old), placed(test, "@new-library", upgraded, new, new)]
         if test.name.startswith("libraries_scenarios_"):
             tests.append(placed(test, "@old-daemon", upgraded, old, new))
-    return tests
+    return [test for test in tests if test.name not in not_run]
