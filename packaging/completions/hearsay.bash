@@ -7,7 +7,7 @@ _hearsay_table()
     options=([--help]=flag [--socket]=files [--color]='=auto always never')
     subcommands='' arguments=() last_repeats=''
     case $1 in
-        '') options+=([--version]=flag); subcommands='status members links ping tags top clients publish subscribe events queue queues groups kept withdraw ask answer run set get unset services duties once hold share files network connect disconnect forget key leave version drain setup config reload rights backup restore prepare-image doctor handlers metrics wait check' ;;
+        '') options+=([--version]=flag); subcommands='status members links ping tags top clients publish subscribe events queue queues groups kept withdraw ask answer run set get unset services duties once hold share files network connect disconnect forget key leave version drain setup config reload rights backup restore prepare-image doctor handlers console metrics wait check' ;;
         'status') options+=([--json]=flag) ;;
         'members') options+=([--json]=flag [--watch]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--reconnect]=flag) ;;
         'links') options+=([--json]=flag) ;;
@@ -53,18 +53,18 @@ _hearsay_table()
         'network') subcommands='create open join token show export leave trust rotate ban unban accept role allow restrict rules keeper' ;;
         'network create') options+=([--json]=flag [--from]=files); arguments=('') ;;
         'network open') arguments=('') ;;
-        'network join') options+=([--json]=flag [--token-file]=files [--seed]=addresses [--replace]=flag) ;;
+        'network join') options+=([--json]=flag [--token-file]=files [--seed]=addresses [--replace]=flag [--yes]=flag) ;;
         'network token') options+=([--json]=flag [--new]=flag [--role]='' [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--passing]=flag) ;;
         'network show') options+=([--json]=flag) ;;
         'network export') options+=([--queues]=flag) ;;
-        'network leave')  ;;
+        'network leave') options+=([--yes]=flag) ;;
         'network trust') options+=([--json]=flag) ;;
         'network rotate') options+=([--wait]='=10s 30s 1min 5min 1h 1d 7d 30d' [--force]=flag [--json]=flag); arguments=('=add promote finish') ;;
         'network ban') options+=([--yes]=flag); arguments=(hosts) ;;
         'network unban') arguments=(hosts) ;;
         'network accept') options+=([--name]=''); arguments=(hosts) ;;
-        'network role') options+=([--remove]=flag); arguments=('' hosts); last_repeats=yes ;;
-        'network allow') options+=([--everyone]=flag); arguments=(topics ''); last_repeats=yes ;;
+        'network role') options+=([--remove]=flag [--yes]=flag); arguments=('' hosts); last_repeats=yes ;;
+        'network allow') options+=([--everyone]=flag [--yes]=flag); arguments=(topics ''); last_repeats=yes ;;
         'network restrict') options+=([--remove]=flag); arguments=('' topics); last_repeats=yes ;;
         'network rules') options+=([--json]=flag) ;;
         'network keeper') options+=([--recover]=flag [--json]=flag); arguments=('=create follow export import' '') ;;
@@ -82,11 +82,12 @@ _hearsay_table()
         'config show') options+=([--json]=flag); arguments=(files) ;;
         'reload') options+=([--json]=flag) ;;
         'rights') options+=([--group]='' [--topic]=topics [--json]=flag); arguments=(users) ;;
-        'backup') options+=([--json]=flag); arguments=(files) ;;
-        'restore') options+=([--json]=flag [--user]=flag [--config]=files); arguments=(files) ;;
+        'backup') options+=([--json]=flag [--this-host-only]=flag); arguments=(files) ;;
+        'restore') options+=([--json]=flag [--yes]=flag [--user]=flag [--config]=files); arguments=(files) ;;
         'prepare-image') options+=([--dry-run]=flag [--keep-token]=flag [--delete-keeper-key]=flag [--delete-jobs]=flag [--user]=flag [--config]=files) ;;
         'doctor') options+=([--json]=flag) ;;
         'handlers') options+=([--json]=flag [--file]=files) ;;
+        'console') arguments=('') ;;
         'metrics')  ;;
         'wait') options+=([--members]='' [--synced]=flag [--copies]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d') ;;
         'check') options+=([--members]='' [--copies]=flag [--programs]=flag [--json]=flag) ;;
