@@ -8,6 +8,7 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "config/text/glob.h"
 
 namespace hearsay::client {
 namespace {
@@ -129,13 +130,34 @@ void create_queue(const Globals& globals, const QueueOptions& options) {
     if (options.is_json) print_json(reply);
 }
 
+// Any stray word is a pattern, as "off" in `queue set mail --keyed off`. The messages on a dropped
+// pattern would still be accepted, and be lost instead of becoming jobs.
+void refuse_dropping_patterns(Visit& visit, const QueueOptions& options) {
+    const std::vector<api::Queue> queues = visit.ask<api::Queues>().queues;
+    const auto queue = std::ranges::find(queues, options.queue, &api::Queue::name);
+    if (queue == queues.end()) return;  // the daemon refuses that
+    api::Texts dropped = queue->topics;
+    std::erase_if(dropped, [&](const std::string& present) {
+        return std::ranges::any_of(options.topics, [&](const std::string& wanted) {
+            return config::glob_covers(wanted, present);
+        });
+    });
+    if (dropped.empty()) return;
+    throw Stop{kExitRefused,
+               printable("nothing was set: the queue would take " + all_of(options.topics) +
+                         " in the place of " + all_of(dropped) +
+                         ". To replace its topics, run this again with --yes")};
+}
+
 void set_queue(const Globals& globals, const QueueOptions& options) {
     const Json request = settings_of(options);
     if (request.size() == 1)
         throw Stop{kExitUsage,
                    "nothing to set: give patterns, --attempts, --max-jobs, --max-bytes, "
                    "--max-running, --max-rate, --keyed or --expires"};
-    const Json reply = Visit(globals).ask("queue.set", request);
+    Visit visit(globals);
+    if (!options.topics.empty() && !options.is_sure) refuse_dropping_patterns(visit, options);
+    const Json reply = visit.ask("queue.set", request);
     if (options.is_json) print_json(reply);
 }
 
@@ -370,6 +392,7 @@ void add_set_options(const QueueVerb& verb) {
         ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{UINT32_MAX}))
         ->type_name("N");
     add_limit_options(verb);
+    app.add_flag("--yes", options.is_sure, "Confirm that the queue stops taking some topics");
 }
 
 void add_create_options(const QueueVerb& verb) {

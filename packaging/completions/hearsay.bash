@@ -24,7 +24,7 @@ _hearsay_table()
         'queue list') options+=([--json]=flag) ;;
         'queue show') options+=([--json]=flag [--job-id]='' [--topic]=topics [--state]='=waiting running delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
         'queue create') options+=([--json]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--holder]=members [--auto-holders]=flag); arguments=('' topics); last_repeats=yes ;;
-        'queue set') options+=([--json]=flag [--attempts]='' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d'); arguments=(queues topics); last_repeats=yes ;;
+        'queue set') options+=([--json]=flag [--attempts]='' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--yes]=flag); arguments=(queues topics); last_repeats=yes ;;
         'queue pause') options+=([--json]=flag); arguments=(queues) ;;
         'queue resume') options+=([--json]=flag); arguments=(queues) ;;
         'queue delete') options+=([--json]=flag [--yes]=flag); arguments=(queues) ;;

@@ -22,7 +22,7 @@ def settings_of_release(old: Build, new: Build) -> None:
         publish(second.daemon, range(JOBS))
         second.run("queue", "set", "work", "--attempts", "3")
         upgrade(first, new, JOBS)
-        first.run("queue", "set", "work", "jobs/*", "--max-jobs", "1000")
+        first.run("queue", "set", "work", "jobs/*", "--max-jobs", "1000", "--yes")
         first.run("queue", "pause", "work")
         wanted = {"topics": ["jobs/*"], "attempts": 3, "max_jobs": 1000, "paused": True}
         for host in second, third:

@@ -43,14 +43,14 @@ class Find(JobsCase):
     def test_the_topic_is_needed_only_where_the_id_does_not_say_enough(self):
         a, = self.queue_network("a")
         self.assertIn("--topic", self.queue(a, "show", "work", "--job-id", "one", code=1))
-        self.queue(a, "set", "work", "mail", "sms")
+        self.queue(a, "set", "work", "mail", "sms", "--yes")
         job = publish(a, [1], topic="sms", job_id="one")["messages"][0]
         found = a.call("queue.find", queue="work", job_id="one")
         self.assertEqual((found["message"], found["topic"]), (job, "sms"))
         publish(a, [2], topic="mail", job_id="one")
         self.assertRegex(self.queue(a, "cancel", "work", "--job-id", "one", code=1), "mail, sms .*--topic")
         self.assertIn("takes only mail, sms", self.queue(a, "show", "work", "--job-id", "one", "--topic", "x", code=1))
-        self.queue(a, "set", "work", "mail")
+        self.queue(a, "set", "work", "mail", "--yes")
         self.assertEqual(a.call("queue.find", queue="work", job_id="one", topic="sms")["message"], job)
 
     def test_mistakes_change_no_job(self):

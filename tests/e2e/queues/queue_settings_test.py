@@ -18,14 +18,14 @@ class Settings(JobsCase):
         b.call("subscribe", topics=["*"], queue="work")
         publish(b, [1], topic="deploy")
         b.stop()
-        self.queue(a, "set", "work", "jobs/*", "--max-jobs", "1")
+        self.queue(a, "set", "work", "jobs/*", "--max-jobs", "1", "--yes")
         b.start()
         eventually(lambda: queue_on(b)["topics"] == ["jobs/*"], "b to hear of it")
         self.assertIn("* is not added", str(b.call("subscribe", topics=["*"], queue="work")["warnings"]))
         self.assertNotIn("queues", publish(b, [2], topic="deploy"))
         worker = self.worker(b, topics=None)
         self.assert_done([worker], [1])
-        self.queue(a, "set", "work", "mail", "--max-jobs", "10")
+        self.queue(a, "set", "work", "mail", "--max-jobs", "10", "--yes")
         publish(a, [3], topic="mail")
         self.assert_done([worker], [1, 3])
 
@@ -37,9 +37,11 @@ class Settings(JobsCase):
         self.assertRaisesRegex(Refused, 'no_such_queue.*did you mean "work"', a.call, "subscribe", queue="wrok")
         for topics in ([], [""], ["hearsay/run"], ["a" * 250, "b" * 250]):
             self.assertRaisesRegex(Refused, "topic", a.call, "queue.set", queue="work", topics=topics, max_jobs=1)
+        for words in (["--keyed", "off"], ["max-jobs", "5"], ["attempts=3"], ["jobs/a", "--max-jobs", "1"]):
+            self.assertRegex(self.queue(a, "set", "work", *words, code=1), r"in the place of jobs/\*.*--yes")
         self.assertEqual([(one["topics"], one["max_jobs"]) for one in a.call("queues")["queues"]],
                          [(["jobs/*"], 10_000_000)])
-        self.assertIn("the wildcard is *", self.queue(a, "set", "work", "jobs/#", code=1))
+        self.assertIn("the wildcard is *", self.queue(a, "set", "work", "jobs/#", "--yes", code=1))
 
     def test_a_pause_and_the_attempts_outlast_restarts(self):
         a, b = self.queue_network("a", "b")
