@@ -211,9 +211,10 @@ void check_option(const Globals& globals, const TypedLine& line, const TypedOpti
 }
 
 // The pattern that the shell has replaced by `file` and its neighbours among `operands`. Empty if
-// there is none. A queue would miss its jobs for good, so for a queue one path is reason enough.
+// there is none. `is_lasting`: a queue, a group or an ACL would miss the other topics for good, so
+// one path is reason enough.
 std::string expanded_pattern(const std::string& file, const std::vector<std::string>& operands,
-                             bool is_for_queue) {
+                             bool is_lasting) {
     std::error_code ignored;
     if (!std::filesystem::exists(file, ignored)) return "";
     const std::string pattern = file.substr(0, file.rfind('/') + 1) + "*";
@@ -224,9 +225,9 @@ std::string expanded_pattern(const std::string& file, const std::vector<std::str
                               return std::ranges::count(operands, one) > 0;
                           });
     globfree(&found);
-    if (is_whole || (is_for_queue && pattern != "*")) return pattern;
+    if (is_whole || (is_lasting && pattern != "*")) return pattern;
     const std::size_t dot = file.find('.');
-    return is_for_queue && dot != file.npos ? file.substr(0, dot) + ".*" : "";
+    return is_lasting && dot != file.npos ? file.substr(0, dot) + ".*" : "";
 }
 
 void check_operands(const TypedLine& line, const CLI::App& verb) {
@@ -237,16 +238,18 @@ void check_operands(const TypedLine& line, const CLI::App& verb) {
     if (verb.get_name() == "publish" && operands.front().ends_with('*'))
         refuse_operand("* is no wildcard in publish; name one topic in the place of " +
                        operands.front());
-    if (!takes_patterns(verb)) return;
+    const bool is_acl = command_path(verb) == "network allow";
+    if (is_acl) operands.resize(1);  // the others are roles
+    if (!is_acl && !takes_patterns(verb)) return;
     const bool has_queue_name = command_path(verb).starts_with("queue ");
     for (const std::string& operand : std::span(operands).subspan(has_queue_name ? 1 : 0)) {
         // A worker's script is often named after its topic.
         const bool is_script = std::ranges::any_of(line.options, [&](const TypedOption& typed) {
             return typed.name == "--exec" && typed.value.value_or("").ends_with(operand);
         });
-        const bool is_for_queue = has_queue_name || (line.has("--queue") && !is_script);
-        if (const auto pattern = expanded_pattern(operand, operands, is_for_queue);
-            !pattern.empty())
+        const bool is_worker = line.has("--queue") || line.has("--group");
+        const bool is_lasting = has_queue_name || is_acl || (is_worker && !is_script);
+        if (const auto pattern = expanded_pattern(operand, operands, is_lasting); !pattern.empty())
             refuse_operand(operand + " is a file, as if the shell had expanded a pattern; write " +
                            shell_word(pattern));
         // Word processors and chats turn -- into a long dash.

@@ -42,6 +42,8 @@ MISTAKES = {
     "queue create logs logs/a": "write 'logs/*'",
     "queue set mail worker.py": "write 'worker.*'",
     "subscribe logs/a --queue logs --exec cat": "write 'logs/*'",
+    "subscribe logs/a --group logs --exec cat": "write 'logs/*'",
+    "network allow logs/a ops": "write 'logs/*'",
     "queue set mail --max-bytes 5 GiB": "--max-bytes '5 GiB'",
     "queue set mail --max-rate 10 /min": "--max-rate '10 /min'",
     "queue set mail --max-jobs 5 million": "million would be a pattern",
@@ -81,7 +83,7 @@ READ_PATTERNS = ["subscribe {}", "subscribe {} --follow", "get {}", "kept {}", "
                  "withdraw --topic {}"]
 MAKE_JOBS = ["subscribe {} --group workers", "subscribe {} --queue new --exec cat",
              "subscribe {} --queue mail --exec cat", "queue create orders {}", "queue create mail {}",
-             "queue set mail {}"]
+             "queue set mail {} --yes"]
 DOUBTFUL = {"orders.>": "orders.*'", "sensors/#": "sensors/*'", "orders/+/new": "orders/*/new'",
             "a/*,b/*": "one pattern with a comma", "orders ": "write 'orders'"}
 
