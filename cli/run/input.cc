@@ -32,17 +32,14 @@ std::string read_for_run(int fd, const std::string& name) {
     throw Stop{kExitRefused, name + " is larger than 1 MiB; `hearsay share` sends large files"};
 }
 
-// A script that reads its own input, as `while read host` does, passes it on to every command. It
-// has then begun to read the file, or has the same pipe.
+// A script that reads its own input, as `while read host` does, passes it on to every command. A
+// file shows that by its offset. A pipe does not, so whatever waits in one counts.
 bool is_input_meant_for_us() {
     constexpr int kWriterStartMs = 250;  // the writer of a pipeline starts at the same time
     struct stat ours {};
     if (fstat(STDIN_FILENO, &ours) != 0) return false;
     if (S_ISREG(ours.st_mode)) return ours.st_size > 0 && lseek(STDIN_FILENO, 0, SEEK_CUR) == 0;
     if (!S_ISFIFO(ours.st_mode)) return false;
-    struct stat parents {};
-    const std::string path = "/proc/" + std::to_string(getppid()) + "/fd/0";
-    if (stat(path.c_str(), &parents) == 0 && parents.st_ino == ours.st_ino) return false;
     pollfd input{STDIN_FILENO, POLLIN, 0};
     poll(&input, 1, kWriterStartMs);
     return is_input_waiting();

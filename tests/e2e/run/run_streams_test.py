@@ -44,12 +44,12 @@ class Streams(RunCase):
             return subprocess.run(["bash", "-c", line + "; exit $?"], stdin=subprocess.DEVNULL, cwd=self.folder,
                                   capture_output=True, text=True, timeout=PATIENCE, check=False)
 
-        for line in "{} <new", "timeout 1m {} <new", "{} <<<text":
+        for line in "{} <new", "timeout 1m {} <new", "{} <<<text", "cat new | timeout 1m {}", "cat new | ({}; exit $?)":
             done = shell(line.format(f"{run} tee {kept}"))
             self.assertEqual((done.returncode, kept.read_text()), (2, "old"), line)
             self.assertIn("--stdin", done.stderr)
-        loop = f"while read word; do {run} echo $word; done"
-        for line in f"{loop} <new", f"cat new | {loop}":
+        for line in (f"while read word; do {run} echo $word; done <new",
+                     f"cat new | while read word; do {run} echo $word </dev/null; done"):
             self.assertEqual(shell(line).stdout, "beta: exit 0\n  one\nbeta: exit 0\n  two\n", line)
 
     def test_input_script_directory_and_variables_arrive_and_unsent_input_is_left_alone(self):
