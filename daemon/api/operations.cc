@@ -1,7 +1,6 @@
 #include "daemon/api/operations.h"
 
 #include "api/names.h"
-#include "daemon/api/answers/console.h"
 #include "daemon/api/answers/health.h"
 #include "daemon/api/answers/keeping.h"
 #include "daemon/api/answers/rights.h"
@@ -10,6 +9,7 @@
 #include "daemon/api/lines/sync.h"
 #include "daemon/api/programs/duplicate_work.h"
 #include "daemon/api/state_transfer.h"
+#include "os/clock.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::host {
@@ -248,6 +248,26 @@ void name_client(ApiChannel& from, const ClientNameRequest& request) {
     from.output().reply_result(request);
 }
 
+struct ConsoleViewRequest : TypedRequest {
+    Text key = text("key");
+};
+// From now on the connection sees workers' errors as the user of that link does, or not at all.
+void view_as_link(ApiChannel& from, const ConsoleViewRequest& request) {
+    Caller& caller = from.caller();
+    caller.error_reader =
+        caller.access().console_links().user_of(request.key.value_or(""), os::unix_ms());
+    std::string line;
+    ApiReply reply(line, request.id, true);
+    reply.json().key("valid").flag(caller.error_reader.has_value());
+    reply.end();
+    from.output().reply(line);
+}
+
+void make_console_link(const ApiCall& to) {
+    const std::string key = to.caller.access().console_links().add(to.caller.peer(), os::unix_ms());
+    to.ok([&](JsonWriter& json) { json.key("key").text(key); });
+}
+
 struct DrainRequest : TypedRequest {
     bool on = flag("on", true);
 };
@@ -332,8 +352,8 @@ ApiOperations api_operations() {
         {"clients", inspect, by_channel<list_clients>()},
         {"client.name", inspect, by_channel<name_client>()},
         // A link gives no more than its user may read.
-        {"console.link", inspect, {answer_console_link}},
-        {"console.view", inspect, by_channel<answer_console_view>()},
+        {"console.link", inspect, {make_console_link}},
+        {"console.view", inspect, by_channel<view_as_link>()},
         {"key", inspect, {answer_key}},
         {"topics", inspect, {answer_topics}},
         {"config.show", inspect, {answer_config}},
