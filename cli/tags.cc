@@ -42,7 +42,8 @@ void change(CLI::App& tags, Globals& globals, const char* name, const char* op, 
     auto options = std::make_shared<TagsOptions>();
     CLI::App& verb = *tags.add_subcommand(name, what);
     verb.add_option(word, options->words, word_help)->required();
-    verb.add_flag("--persist")->group("");  // it names the default
+    verb.add_flag("--persist")
+        ->description("Keep the change across restarts, which is the default");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals, op](const TagsOptions& chosen) {
         // A daemon of 0.6.0 stores tags only with "persist".

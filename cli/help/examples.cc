@@ -90,7 +90,7 @@ sudo hearsay network create office > token.txt
 # On each other host: join with that token
 sudo hearsay network join --token-file token.txt)"},
     {"network create", R"(
-# Create a network; store the recovery key, which a terminal shows, in a safe place
+# Create a network; store the recovery key that a terminal shows
 sudo hearsay network create office)"},
     {"network open", R"(
 # Join, or start, a network for experiments that needs no token
