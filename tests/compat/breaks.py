@@ -4,11 +4,22 @@ The tests of golden files allow exactly these. expected_differences.toml does th
 """
 
 # As signatures.py writes them. Empty it when the next release is recorded.
-PYTHON_NAMES = {"Client.set_tags", "AsyncClient.set_tags", "Client.ask"}
+PYTHON_NAMES = {"Client.set_tags", "AsyncClient.set_tags", "Client.ask",
+                "ThreadService.__init__", "ThreadWorker.__init__"}  # only a Client calls these two
+# How the differences in the recorded conversation begin. Empty it when the next release is recorded.
+CHANGED_ANSWERS = (
+    # A subscriber of the conversation has lost messages, which is now a warning and no advice.
+    '"hearsay check --members 2 --json: 0" is now "hearsay check --members 2 --json: 1"',
+    "hearsay check --members 9 --json: 2: json[].health[] was promised to be missing",
+    "hearsay check --members 9 --json: 2: the field json[].advice (list) is gone",
+    # A tag that matches no host is now a `mistake`.
+    "select: the field warnings (list) is gone")
 # The comments of the packaged hearsay.toml have changed with the defaults. Reset it when the next release is recorded.
 HAS_NEW_PACKAGED_COMMENTS = True
 # Subcommands. Empty it when the next release is recorded.
 REMOVED_COMMANDS = {"config harden"}
+# Words of the refusals of command lines that were slips. Empty it when the next release is recorded.
+REFUSED_SLIPS = ("--queue needs --exec", "for hearsay or for the command?")
 # An empty list of these keys now allows only root. They stay listed while a golden file has them empty.
 CLOSED_WHEN_EMPTY = {"api.publishers"}
 # These keys of the configuration are accepted and have no effect. They stay listed while a golden file sets them.

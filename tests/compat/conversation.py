@@ -28,7 +28,7 @@ import subprocess
 import tempfile
 import time
 
-from breaks import IGNORED_KEYS
+from breaks import CHANGED_ANSWERS, IGNORED_KEYS
 from shape import broken
 from support import harness
 
@@ -239,4 +239,4 @@ def broken_answers(recorded):
             found.extend(f"{name}: {what}" for what in broken(fields, answer))
     conversation = Conversation(recorded["steps"])
     conversation.run(compare)
-    return found
+    return [each for each in found if not each.startswith(CHANGED_ANSWERS)]

@@ -49,7 +49,7 @@ class Keyed(Promises):
 
     def test_a_restored_backup_keeps_its_jobs_order_and_limits(self):
         for daemon, folder, holds in self.hosts():
-            daemon.command("restore", "--config", daemon.config_file, folder / "beta.backup", check=True)
+            daemon.command("restore", "--yes", "--config", daemon.config_file, folder / "beta.backup", check=True)
             self.assert_whole(daemon.start(), holds)
 
 

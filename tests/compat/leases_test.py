@@ -31,7 +31,7 @@ class Leases(Promises):
 
     def test_a_backup_is_restored_with_its_identity_settings_and_jobs(self):
         for daemon, folder, holds in self.hosts():
-            daemon.command("restore", "--config", daemon.config_file, folder / "alpha.backup", check=True)
+            daemon.command("restore", "--yes", "--config", daemon.config_file, folder / "alpha.backup", check=True)
             self.assertEqual(settings_of(daemon.start()), holds["queues"])
             self.assertEqual(daemon.call("key")["node"], holds["node"])
             with daemon.api() as worker:

@@ -16,6 +16,7 @@ from support.waiting import eventually
 EVERYDAY = {
     "hearsay status": "office",
     "hearsay doctor": "",
+    "hearsay console": "#overview?key=",
     "hearsay members": "gamma",
     "hearsay members --watch": "gamma",
     "hearsay links": "beta",

@@ -1021,7 +1021,8 @@ class Leases(WithQueue):
         program = Program(self, self.host)
         self.assertEqual([program(f"put {words}") for words in ("q t/1", "q t/1", "qq t/2", "q other")],
                          ["ok", "duplicate", "refused no_such_queue", "refused no_queue"])
-        self.assertEqual([job["topic"] for job in self.stored()], ["t/1"])
+        # Another holder lists the duplicate until it has heard the decision.
+        eventually(lambda: [job["topic"] for job in self.stored()] == ["t/1"], "one job")
 
     @unittest.skipIf(LANGUAGE == "c", "it manages queues with hearsay_request()")
     def test_set_pause_resume_and_retry_now(self):

@@ -22,8 +22,10 @@ UNSENT_WORDS = "were not sent"
 
 def tag_then_message(lab, delay_ms=0, dropout_seconds=0, is_leaf=True, trials=10, patience=GAP_SECONDS):
     """A host sets a tag, and another publishes to that tag before it can have heard of it. Each trial has a tag of its
-    own, so a message that is late is still wanted."""
-    (*_, source), target = lan_with_slow_host(lab, 3, 1000, leaf() if is_leaf else None, delay_ms)
+    own, so a message that is late is still wanted. A third host has all the tags, or they would be refused."""
+    (third, _, source), target = lan_with_slow_host(lab, 3, 1000, leaf() if is_leaf else None, delay_ms)
+    third.ask(op="tags.set", tags=[f"wave{trial}=1" for trial in range(trials)])
+    eventually(lambda: source.ask(op="select", to=["wave0=1"])["hosts"], "the third host's tags are known", 30)
     reader, letters = Reader(target, "wave"), Publisher(source, "wave", rate=0)
     with target.api() as api:
         for trial in range(trials):
@@ -36,7 +38,7 @@ def tag_then_message(lab, delay_ms=0, dropout_seconds=0, is_leaf=True, trials=10
             if dropout_seconds:
                 time.sleep(dropout_seconds)
                 lab.replug(target.name, BRIDGE)
-            eventually(lambda: source.ask(op="select", to=[tag])["hosts"], "the tag is known to the publisher", 30)
+            eventually(lambda: len(source.ask(op="select", to=[tag])["hosts"]) == 2, "the publisher knows the tag", 30)
             time.sleep(0.5)  # so that dropouts do not add up to a failure
     return account((letters, [reader]), seconds=patience)
 

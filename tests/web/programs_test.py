@@ -122,7 +122,9 @@ class Programs(Console):
         self.assertIn(f"|7|beta|{MARKUP}|20", self.rows("failed")[failed])
         self.assertEqual(list(self.rows("queue")), ["resize"])
         self.assertEqual(self.browser.run("return scrollY"), 0)
-        self.assertEqual(self.browser.texts("#queue-section .note code"), ["hearsay queue retry resize"])
+        # The queue's counts are up to two seconds older than its lists.
+        self.soon(lambda: self.browser.texts("#queue-section .note code") == ["hearsay queue retry resize"],
+                  "the retry command")
         self.assertEqual(self.browser.texts("nav [aria-current=page]")[0][:6], "Queues")
         self.assertNotIn("private", site.get("/jobs?queue=resize")[1])
         self.look("queue")

@@ -17,7 +17,8 @@ class Module(RunCase):
         beta, _ = self.hosts("beta", "gamma")
         path = f"{self.a.folder}/api"
         with hearsay.Client(f"{beta.folder}/api") as client:
-            client.set_tags({"env": "test"}, persist=True)
+            client.remove_tags("kind")
+            client.set_tags({"env": "test"})
             beta.stop()
             beta.start().call("connect", address=self.a.address())
             self.assertEqual(client.tags(), {"env": "test"})

@@ -15,7 +15,7 @@ class Run(RunCase):
     def test_slips_run_nothing_and_do_not_look_like_success(self):
         self.hosts("beta")
         noting = self.script("echo ran >> $OUT")
-        for words, code, said in ((["run", *noting, "--to", "alpha"], 2, "OPTIONS -- COMMAND"),
+        for words, code, said in ((["run", *noting, "--to", "alpha"], 2, "run --to alpha -- sh"),
                                   (["once", "--", "echo", *noting], 2, "NAME is missing"),
                                   (["hold", "--prefer", "beta", "--", "echo", *noting], 2, "NAME is missing"),
                                   (["run", "--stop", "ab" * 16 + "/0", "--to", "beta"], 1, "knows the run")):

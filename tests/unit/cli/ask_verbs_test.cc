@@ -194,9 +194,9 @@ TEST_CASE("options behind the command are its own") {
                Catch::Contains("put --exec-jobs before it"));
 }
 
-TEST_CASE("a command that fails is an error with what it said") {
+TEST_CASE("a command that fails is an error with its standard output") {
     const Replied said = reply_to("", "sh -c 'echo half; echo why >&2; exit 3'");
-    CHECK(said.payload == "half\nwhy\n");
+    CHECK(said.payload == "half\n");
     CHECK(Json::parse(said.line)["failed"] == true);
     CHECK(reply_to("", "false").payload == "false ended with 1");
 }
