@@ -6,6 +6,7 @@ import subprocess
 import sys
 import tempfile
 
+from breaks import CHANGED_EXIT_CODES
 from full_host import network
 from release import Build, run
 
@@ -72,7 +73,8 @@ def exit_codes(old: Build, new: Build) -> str:
         assert all(code != 2 or line.startswith("check") for line, code in released.items()), released
         for client, codes in zip(("new", "old"), codes_when(state, new, [new, old])):
             broken += [f"gamma {state}, {client} client: `{line}` exits {codes[line]}, not {code}"
-                       for line, code in released.items() if codes[line] != code]
+                       for line, code in released.items()
+                       if codes[line] != CHANGED_EXIT_CODES.get((state, client, line), code)]
     assert not broken, "\n".join(broken)
     return (f"{len(released)} commands and programs, old and new, exit as promised with all hosts alive, "
             "after a clean leave and after a failure")

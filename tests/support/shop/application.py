@@ -155,9 +155,10 @@ class Shop:
         for name in NAMES[1:]:
             self.join(name, token)
         self.await_members()
-        for words in (("role", "web", *GATEWAYS), ("role", "app", *APPS), ("allow", "orders/*", "web"),
-                      ("allow", "price", "web"), ("allow", "hearsay/queue/shipping", "app"),
-                      ("allow", "hearsay/group/shipping", "app")):
+        # A daemon of 0.6.0, on which the upgrades begin, takes one host in each request.
+        roles = [("role", role, name) for role, names in (("web", GATEWAYS), ("app", APPS)) for name in names]
+        for words in (*roles, ("allow", "orders/*", "web"), ("allow", "price", "web"),
+                      ("allow", "hearsay/queue/shipping", "app"), ("allow", "hearsay/group/shipping", "app")):
             self.hearsay("admin", "network", *words)
         eventually(lambda: all("hearsay/group/shipping" in self.hearsay(name, "network", "rules") for name in NAMES),
                    "all hosts to know the rules")
