@@ -56,7 +56,7 @@ def in_parts(test: Job) -> list[Job]:
 
 
 def tests_of(old: Build, new: Build, not_run: set[str]) -> list[Job]:
-    """`not_run` has the names of tests, and of methods, that are left out where they would use this tree's libraries."""
+    """`not_run` names the tests and methods that are left out where they would use this tree's libraries."""
     place = new.build.resolve() / "compat" / old.commit
     listing = place / "listing"
     run("cmake", "--preset", "dev", "-B", listing, cwd=old.source)
