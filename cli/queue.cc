@@ -6,6 +6,7 @@
 #include "api/queues.h"
 #include "cli/queue_views.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "config/text/glob.h"

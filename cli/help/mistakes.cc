@@ -217,7 +217,7 @@ std::string expanded_pattern(const std::string& file, const std::vector<std::str
                              bool is_lasting) {
     std::error_code ignored;
     if (!std::filesystem::exists(file, ignored)) return "";
-    const std::string pattern = file.substr(0, file.rfind('/') + 1) + "*";
+    std::string pattern = file.substr(0, file.rfind('/') + 1) + "*";
     glob_t found{};
     const bool has_found = glob(pattern.c_str(), 0, nullptr, &found) == 0;
     const std::span files(found.gl_pathv, has_found ? found.gl_pathc : 0);

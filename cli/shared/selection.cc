@@ -124,6 +124,14 @@ bool is_program(const std::string& word) {
     return !os::find_program(word).empty() || !os::find_program(word, os::kSystemPath).empty();
 }
 
+Stop selector_as_operand(const std::string& option, const std::string& operand,
+                         const std::string& what) {
+    return {kExitUsage, printable(operand) + " would be the " + what + ", since " + option +
+                            " takes one selector. To select by it too, write " + option + " " +
+                            shell_word(operand) + "; if it is the " + what + ", write it before " +
+                            option + " or behind --"};
+}
+
 // A message to the wrong host does less harm than a command, and an unknown address is more often
 // that of a NAT. So only `run` and `share` refuse what is merely unverified.
 void judge_doubts(const Globals& globals, const CLI::App& verb,
@@ -258,11 +266,7 @@ void refuse_host_as_operand(const Globals& globals, const std::string& topic,
         // If the words select no host, the daemon's refusal of them says more.
         const HostKeys selected = probe.keys_of(words);
         if (selected.empty() || !changes_selection(option, selected, *meant)) continue;
-        const std::string what = operand == topic ? "topic" : "payload";
-        throw Stop{kExitUsage, printable(operand) + " would be the " + what + ", since " + option +
-                                   " takes one selector. To select by it too, write " + option +
-                                   " " + shell_word(operand) + "; if it is the " + what +
-                                   ", write it before " + option + " or behind --"};
+        throw selector_as_operand(option, operand, operand == topic ? "topic" : "payload");
     }
 }
 

@@ -80,7 +80,7 @@ Finding program_finding(std::string_view code, const api::Client& client) {
 
 std::vector<Finding> find_program_problems(std::vector<api::Client> clients) {
     // Only a few are named, and a loss must be among them.
-    std::ranges::stable_partition(clients, has_lost_work);
+    std::stable_partition(clients.begin(), clients.end(), has_lost_work);
     std::vector<Finding> findings;
     for (const auto& [problem, code] : kProblemCodes) {
         std::size_t count = 0;

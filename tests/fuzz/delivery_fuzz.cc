@@ -3,6 +3,7 @@
 #include "daemon/gossip/messages/publish/mixing.h"
 #include "daemon/gossip/messages/repair/start_queries.h"
 #include "daemon/gossip/overlay/sites.h"
+#include "daemon/gossip/statements/membership/failure_reports.h"
 #include "daemon/gossip/statements/sync/member_catalog.h"
 #include "daemon/gossip/statements/sync/sync_state.h"
 #include "tests/fuzz/program.h"

@@ -12,7 +12,7 @@ namespace hearsay::gossip {
 struct KeptName {
     crypto::Uid place;
     std::uint64_t version = 0;
-    auto operator<=>(const KeptName&) const = default;
+    auto operator<=>(const KeptName&) const = default;  // NOLINT(modernize-use-nullptr): LLVM 14
 };
 
 // A kept message, its withdrawal, or what a host has got; the same bytes on the wire and on disk:
