@@ -49,7 +49,6 @@ Examination examine(const Globals& globals) {
         const auto rules = visit.ask<api::Rules>();
         result.notes = unheard_handlers(Installation::current().handlers_folder(), rules);
         for (Finding& finding : review_access(visit)) result.notes.push_back(std::move(finding));
-        result.findings = doubtful_acls(rules);
     } catch (const Stop& stop) {
         if (stop.exit_code != kExitNotRunning) throw;
         result.findings.push_back(

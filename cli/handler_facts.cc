@@ -5,8 +5,8 @@
 #include "cli/program_check.h"
 #include "cli/shared/text.h"
 #include "config/read_files.h"
-#include "config/text/glob.h"
 #include "config/text/hint.h"
+#include "config/text/pattern_doubt.h"
 
 namespace hearsay::client {
 namespace {
@@ -24,7 +24,7 @@ bool share_one(const Roles& a, const Roles& b) {
 std::vector<Roles> roles_needed(const std::string& topic, const api::Rules& rules) {
     std::vector<Roles> needed;
     for (const api::TopicRule& rule : rules.topics)
-        if (config::glob_matches(rule.topic, topic) && !rule.roles.empty())
+        if (config::rule_covers(rule.topic, topic) && !rule.roles.empty())
             needed.push_back(rule.roles);
     return needed;
 }

@@ -1,10 +1,8 @@
 #include "config/topic_tables.h"
 
-#include <algorithm>
 #include <set>
 
 #include "config/keys.h"
-#include "config/text/pattern_doubt.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
@@ -117,20 +115,6 @@ std::optional<std::vector<Api::Topic>> read_topic_tables(const Value& value,
     std::vector<Api::Topic> topics = TopicReader(file, problems).tables(value);
     if (problems.size() != before) return std::nullopt;
     return topics;
-}
-
-std::vector<std::string> possible_meanings(std::string_view match) {
-    std::vector<std::string> patterns;
-    if (doubt_about_pattern(match) == PatternDoubt::none) return patterns;
-    for (std::size_t at = 0; at < match.size();) {
-        const std::size_t end = std::min(match.find(',', at), match.size());
-        std::string pattern(trimmed(match.substr(at, end - at)));
-        if (doubt_about_pattern(pattern) == PatternDoubt::foreign_wildcard)
-            pattern.replace(pattern.find_first_of("#+>"), pattern.npos, "*");
-        if (!pattern.empty()) patterns.push_back(std::move(pattern));
-        at = end + 1;
-    }
-    return patterns;
 }
 
 std::string topic_table_text(const Api::Topic& topic, const std::string& separator) {

@@ -23,8 +23,4 @@ std::optional<std::vector<Api::Topic>> read_topic_tables(const Value& value,
 // The keys of one table as TOML, with `separator` between them. Empty lists are left out.
 std::string topic_table_text(const Api::Topic& topic, const std::string& separator);
 
-// Patterns that cover what a `match` such as "db/#" or "a, b" means in other systems. There are
-// none for a `match` that leaves no doubt.
-std::vector<std::string> possible_meanings(std::string_view match);
-
 }  // namespace hearsay::config

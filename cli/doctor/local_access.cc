@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "config/text/acl.h"
 #include "config/text/hint.h"
-#include "config/text/pattern_doubt.h"
 
 namespace hearsay::client {
 
@@ -24,21 +22,6 @@ std::vector<Finding> unused_grants(const config::Api& api) {
     look_at("api.administrators", api.administrators);
     look_at("api.runners", api.runners);
     look_at("api.keepers", api.keepers);
-    return findings;
-}
-
-std::vector<Finding> doubtful_acls(const api::Rules& rules) {
-    std::vector<Finding> findings;
-    for (const auto& [pattern, roles] : rules.topics) {
-        const std::string doubt = config::pattern_warning(pattern);
-        // A role's limit with such a pattern permits too little, which its hosts notice.
-        if (doubt.empty() || roles.empty() || config::role_limit_in(pattern)) continue;
-        findings.push_back(
-            {"doubtful_acl",
-             printable("an ACL does not protect the topics that it seems to: " + doubt),
-             {config::hint::sudo() + "hearsay network allow " + shell_word(pattern) +
-              " --everyone   # on an admin host, after you have added the right ACL"}});
-    }
     return findings;
 }
 

@@ -2,7 +2,6 @@
 
 #include <vector>
 
-#include "api/rules.h"
 #include "cli/shared/findings.h"
 #include "config/settings/config.h"
 
@@ -11,8 +10,5 @@ namespace hearsay::client {
 
 // A note for each list of [api] that names an account whose rights are fixed.
 std::vector<Finding> unused_grants(const config::Api& api);
-
-// A finding for each ACL such as "deploy/#", which releases up to 0.6.0 accepted.
-std::vector<Finding> doubtful_acls(const api::Rules& rules);
 
 }  // namespace hearsay::client

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "config/text/glob.h"
+#include "config/text/pattern_doubt.h"
 
 namespace hearsay::config {
 
@@ -27,7 +28,7 @@ void TopicDemands::add(std::string_view subject, const std::vector<std::string>&
         restricted_.push_back(limit->role);
         if (glob_matches(limit->pattern, topic) || topic == kAclRespondersKey)
             permitted_.push_back(limit->role);
-    } else if (glob_matches(subject, topic)) {
+    } else if (rule_covers(subject, topic)) {
         needed_.push_back(&roles);
     }
 }

@@ -1,20 +1,24 @@
 #include "config/text/pattern_doubt.h"
 
+#include <algorithm>
+
+#include "config/text/glob.h"
 #include "config/text/typed.h"
 
 namespace hearsay::config {
 namespace {
 
-std::string with_own_wildcards(std::string_view pattern) {
+bool is_foreign_wildcard(std::string_view pattern, std::size_t at) {
     const auto is_separator = [](char c) { return c == '.' || c == '/'; };
+    const bool is_last = at + 1 == pattern.size();
+    return (pattern[at] == '+' || (is_last && (pattern[at] == '>' || pattern[at] == '#'))) &&
+           (at == 0 || is_separator(pattern[at - 1])) && (is_last || is_separator(pattern[at + 1]));
+}
+
+std::string with_own_wildcards(std::string_view pattern) {
     std::string own(pattern);
-    for (std::size_t i = 0; i < own.size(); ++i) {
-        const bool is_last = i + 1 == own.size();
-        const bool is_level =
-            (i == 0 || is_separator(own[i - 1])) && (is_last || is_separator(own[i + 1]));
-        if (is_level && (own[i] == '+' || (is_last && (own[i] == '>' || own[i] == '#'))))
-            own[i] = '*';
-    }
+    for (std::size_t i = 0; i < own.size(); ++i)
+        if (is_foreign_wildcard(pattern, i)) own[i] = '*';
     return own;
 }
 
@@ -23,8 +27,9 @@ std::string with_own_wildcards(std::string_view pattern) {
 PatternDoubt doubt_about_pattern(std::string_view pattern) {
     if (pattern.find(',') != pattern.npos) return PatternDoubt::comma;
     if (pattern.starts_with(' ') || pattern.ends_with(' ')) return PatternDoubt::outer_space;
-    return with_own_wildcards(pattern) == pattern ? PatternDoubt::none
-                                                  : PatternDoubt::foreign_wildcard;
+    for (std::size_t i = 0; i < pattern.size(); ++i)
+        if (is_foreign_wildcard(pattern, i)) return PatternDoubt::foreign_wildcard;
+    return PatternDoubt::none;
 }
 
 std::string pattern_warning(const std::string& pattern) {
@@ -44,6 +49,26 @@ std::string pattern_warning(const std::string& pattern) {
             break;
     }
     return "";
+}
+
+std::vector<std::string> possible_meanings(std::string_view pattern) {
+    std::vector<std::string> meanings;
+    if (doubt_about_pattern(pattern) == PatternDoubt::none) return meanings;
+    for (std::size_t at = 0; at < pattern.size();) {
+        const std::size_t end = std::min(pattern.find(',', at), pattern.size());
+        const std::string_view part = trimmed(pattern.substr(at, end - at));
+        if (!part.empty()) meanings.push_back(with_own_wildcards(part));
+        // In MQTT, "db/#" also matches "db".
+        if (part.size() > 2 && part.ends_with("/#"))
+            meanings.push_back(with_own_wildcards(part.substr(0, part.size() - 2)));
+        at = end + 1;
+    }
+    return meanings;
+}
+
+bool rule_covers(std::string_view pattern, std::string_view topic) {
+    const auto matches = [&](std::string_view one) { return glob_matches(one, topic); };
+    return matches(pattern) || std::ranges::any_of(possible_meanings(pattern), matches);
 }
 
 }  // namespace hearsay::config

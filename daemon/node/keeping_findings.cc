@@ -2,7 +2,10 @@
 #include <array>
 #include <ctime>
 
+#include "config/text/acl.h"
+#include "config/text/escape.h"
 #include "config/text/hint.h"
+#include "config/text/pattern_doubt.h"
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/node/findings.h"
 
@@ -64,6 +67,32 @@ void judge_this_host(const KeepingSnapshot& keeping, const crypto::NodeId& self,
                             {"hearsay network rules"}});
 }
 
+// Releases up to 0.6.0 accepted an ACL such as "deploy/#", and their hosts take it literally.
+void find_doubtful_acls(const KeepingSnapshot& keeping, std::vector<Finding>& findings) {
+    for (const KeepingSnapshot::Rule& rule : keeping.rules) {
+        const std::vector<std::string> meanings = config::possible_meanings(rule.pattern);
+        // A role's limit with such a pattern permits too little, which its hosts notice.
+        if (meanings.empty() || config::role_limit_in(rule.pattern)) continue;
+        const std::string allow = config::hint::sudo() + "hearsay network allow ";
+        std::string rest;
+        for (const std::string& role : rule.roles) rest.append(" ").append(role);
+        rest += "   # on an admin host";
+        Finding finding{"doubtful_acl", Severity::notice,
+                        std::string("the ACL '")
+                            .append(rule.pattern)
+                            .append("' is not written in hearsay's patterns, so it restricts ")
+                            .append(some_of(meanings))
+                            .append(" here, but not on hosts of 0.6.0")};
+        for (const std::string& pattern : meanings)
+            finding.commands.push_back(
+                std::string(allow).append(config::shell_word(pattern)).append(rest));
+        finding.commands.push_back(std::string(allow)
+                                       .append(config::shell_word(rule.pattern))
+                                       .append(" --everyone   # then"));
+        findings.push_back(std::move(finding));
+    }
+}
+
 }  // namespace
 
 Finding untrusted_finding(const NetworkTrust& trust) {
@@ -78,6 +107,7 @@ Finding untrusted_finding(const NetworkTrust& trust) {
 void find_keeping_problems(const NodeFacts& facts, std::vector<Finding>& findings) {
     const KeepingSnapshot& keeping = facts.keeping;
     judge_this_host(keeping, facts.status.id, findings);
+    find_doubtful_acls(keeping, findings);
     if (facts.trust.suspends_grants()) findings.push_back(untrusted_finding(facts.trust));
     const auto waiting = names_of(keeping, [&](const auto& host) {
         return host.standing == gossip::Standing::waiting && host.is_here &&

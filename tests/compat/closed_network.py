@@ -67,6 +67,12 @@ def roles_and_rules(old: Build, new: Build) -> str:
             host.run("network", "keeper", "import", input=old1.run("network", "keeper", "export"))
         agree([old1, new1, new2])
         let_in(old2, new1.run("network", "token", "--new", "--role", "db"), new1)
+        # The release accepts this ACL and takes it literally, while this tree closes what it may mean.
+        old1.run("network", "allow", "deploy/#", "ops")
+        agree(hosts)
+        require_heard([old1, old2], {"old1", "old2"})
+        assert new1.command("publish", "deploy/web", "x").returncode == 1
+        new1.run("network", "allow", "deploy/#", "--everyone")
         old1.run("network", "allow", "deploy*", "web")
         agree(hosts)
         require_heard(hosts, {"new1", "new2"})

@@ -6,7 +6,7 @@
 
 #include "api/names.h"
 #include "config/allow_lists.h"
-#include "config/topic_tables.h"
+#include "config/text/pattern_doubt.h"
 #include "daemon/messaging/port/glob.h"
 
 namespace hearsay::host {

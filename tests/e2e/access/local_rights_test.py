@@ -141,7 +141,7 @@ class Rights(Case):
         for number, (config, op, keys, cause) in enumerate((
                 ("publishers = []\n", "set", {"key": "k", "value": "v"}, "an empty list allows only root"),
                 (table % ("db/*", "[]"), "subscribe", {"topics": ["db/x"]}, "an empty list allows only root"),
-                (table % ("db/#", '["bob"]'), "subscribe", {"topics": ["db/x"]}, 'also closes ["db/*"]'),
+                (table % ("db/#", '["bob"]'), "subscribe", {"topics": ["db/x"]}, 'also closes ["db/*", "db"]'),
                 (table % ("a, db/x", '["bob"]'), "subscribe", {"topics": ["db/x"]}, 'also closes ["a", "db/x"]'),
                 ('[[api.account]]\nusers = ["anne"]\n', "subscribe", {"topics": ["t"]}, "no user anne"))):
             alpha, = self.network_of(f"alpha{number}", config=config + QUIET)
