@@ -136,11 +136,13 @@ bool NetworkState::selects(const config::SelectorPolicy& policy, std::string_vie
     if (!distrust_.empty() && !(allows_wildcard_ && word == "*"))
         return is_long && host.key.starts_with(word);
     if (!config::selects(policy, word, host)) return false;
+    if (config::selects(policy, word, {host.key, {}, {}, host.roles})) return true;
+    // Only its name matches. A host chooses that itself, and must not pass for a key or a role.
     const auto owners = name_owners_.find(word);
     const bool is_anothers =
         owners != name_owners_.end() && !owners->second.contains(std::string(host.key));
-    return (!is_anothers && (!is_long || !begins_known_key(word))) ||
-           config::selects(policy, word, {host.key, {}, {}, host.roles});
+    return !is_anothers && !(is_long && begins_known_key(word)) &&
+           !(policy.accepts_bare_role && is_role(std::string(word)));
 }
 
 bool NetworkState::begins_known_key(std::string_view word) const {

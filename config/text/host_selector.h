@@ -35,7 +35,8 @@ inline constexpr std::size_t kGrantKeyPrefixMin = 16;
 
 namespace selectors {
 using Names = SelectorPolicy::Names;
-inline constexpr SelectorPolicy kHandlerFrom{Names::exact, kGrantKeyPrefixMin, true, true, "both"};
+inline constexpr SelectorPolicy kHandlerFrom{Names::exact, kGrantKeyPrefixMin, true, true,
+                                             "the role"};
 inline constexpr SelectorPolicy kRunFrom{Names::none, kGrantKeyPrefixMin, false, false, "neither"};
 inline constexpr SelectorPolicy kFileSenders{Names::none, kGrantKeyPrefixMin, true, true,
                                              "the role"};

@@ -169,9 +169,11 @@ private:
         const auto [host, error] = known_.find(word, use_, selection_.warnings);
         const bool is_role = known_.is_role(word);
         if (host != nullptr && (!is_role || host->source == Host::Source::member)) {
-            if (is_role)
-                selection_.warnings.push_back(
-                    config::ambiguity_warning(config::selectors::kMember, word));
+            if (is_role && with_role(word) != Hosts{host})
+                return fail({"ambiguous_member",
+                             "\"" + word + "\" is both a role and a host; write @" + word +
+                                 " for the role, or " + crypto::short_text(host->member.id) +
+                                 " for the host"});
             add_host(*host, !host->has_key_prefix(word));
         } else if (is_role) {
             add_group("@" + word, with_role(word));

@@ -83,10 +83,9 @@ class Permission(SharingCase):
         beta.wait_for("b")
 
     def test_the_command_shows_the_warnings_of_the_daemon(self):
-        alpha, _ = start_hosts(self, "alpha", "beta")
-        alpha.daemon.call("network.role", member="alpha", name="beta")
-        done = alpha.run("share", self.original("a"), "--to", "beta")
-        self.assertEqual((done.returncode, done.stderr.count('warning: "beta" is both a role')), (0, 1), done)
+        alpha, _ = start_hosts(self, "alpha", "web1")
+        done = alpha.run("share", self.original("a"), "--to", "web1", "--to", "web[1-2]")
+        self.assertEqual((done.returncode, done.stderr.count("warning: no host matches web2")), (0, 1), done)
 
 
 if __name__ == "__main__":

@@ -30,7 +30,7 @@ TABLE = {
     "@deploy":   ("web", "web", "web", "web", "web"),
     "@web":      ("", "", "", REFUSED, ""),
     "@ops":      ("web", "web", "web", "web", "web"),
-    "ops":       ("ops web", REFUSED, "web", "ops", "ops"),
+    "ops":       ("web", REFUSED, "web", REFUSED, "ops"),
 }
 
 
@@ -69,6 +69,11 @@ class Selectors(SharingCase):
 
     def assert_warns(self, output):
         self.assertRegex(output, f"{WARNING}.*@ops|@ops.*{WARNING}")
+
+    def assert_refuses(self, *words):
+        done = self.judge.command(*words)
+        self.assertEqual(done.returncode, 1, done.stderr)
+        self.assert_warns(done.stderr)
 
     def check_handlers(self, selector, topic, is_accepted, /, **keys):
         """Each host puts a question. The judge has a rule of its own, which shows that the service is ready."""
@@ -126,18 +131,23 @@ class Selectors(SharingCase):
 
         self.check("senders", select)
         with self.subTest("share --to ops"):
-            self.assert_warns(receiver.run("share", "--no-wait", "--to", "ops", self.original("file")).stderr)
+            self.assert_refuses("share", "--no-wait", "--to", "ops", self.original("file"))
 
     def test_to(self):
         def select(word, _):
             done = self.judge.command("ask", "--json", "--to", word, "t")
             hosts = [host for host in self.daemons if f'"host":"{key_of(host)}"' in done.stdout]
-            return REFUSED if "no host and no role" in done.stdout + done.stderr else hosts, done.stderr
+            is_refused = "no host and no role" in done.stderr or WARNING in done.stderr and not hosts
+            return REFUSED if is_refused else hosts, done.stderr
 
         self.check("to", select)
         for words in ("publish --to ops t x", "publish --to ops --lifetime 2h t x", "run --to ops true"):
             with self.subTest(words):
-                self.assert_warns(self.judge.command(*words.split()).stderr)
+                self.assert_refuses(*words.split())
+        self.others[0].call("network.role", member="web", name="web")
+        eventually(lambda: self.judge.command("publish", "--to", "@web", "t", "x").returncode == 0, "the role")
+        done = self.judge.command("publish", "--to", "web", "t", "x")
+        self.assertEqual((done.returncode, done.stderr), (0, ""), "the role and the name mean the same host")
 
     def test_prefer(self):
         def preference(host, name):
