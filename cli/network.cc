@@ -79,6 +79,18 @@ void advise_on_payloads(const Json& reply) {
                printable(reply.value("jobs", "")));
 }
 
+// For a request that takes this host out of its network. Only the command knows the whole line
+// that confirms it.
+Json ask_to_leave(Visit& visit, const Globals& globals, const char* op, const Json& request) try {
+    return visit.ask(op, request);
+} catch (const Stop& stop) {
+    if (visit.client().last_code() != "only_copy") throw;
+    std::string line = config::hint::sudo() + "hearsay";
+    for (const std::string& word : globals.words) line.append(" ").append(shell_word(word));
+    throw Stop{stop.exit_code,
+               stop.text + ". To leave them behind: `" + printable(line) + " --yes`"};
+}
+
 void join(const Globals& globals, const NetworkOptions& options) {
     for (const std::string& seed : options.seeds) tell_port_doubt(seed);
     const std::string token = read_token(options.file);
@@ -86,7 +98,8 @@ void join(const Globals& globals, const NetworkOptions& options) {
     const std::string about_jobs = options.replaces ? advice_on_jobs(visit) : "";
     Json request{{"token", token}, {"seeds", options.seeds}};
     if (options.is_confirmed) request["sure"] = true;
-    const Json reply = visit.ask(options.replaces ? "network.replace" : "network.join", request);
+    const Json reply = options.replaces ? ask_to_leave(visit, globals, "network.replace", request)
+                                        : visit.ask("network.join", request);
     if (reply.contains("next")) advise(about_jobs);
     advise_on_payloads(reply);
     if (options.is_json) return print_json(reply);
@@ -116,7 +129,7 @@ void show_network(const Globals& globals, const NetworkOptions& options) {
 
 void export_network(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
-    std::fputs(export_plan(visit, options.with_queues).c_str(), stdout);
+    print_plan(visit, options.with_queues);
 }
 
 using Run = void (*)(const Globals&, const NetworkOptions&);
@@ -175,8 +188,8 @@ void trust_network(const Globals& globals, const NetworkOptions& options) {
 void leave(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
     const std::string about_jobs = advice_on_jobs(visit);
-    const Json reply =
-        visit.ask("network.leave", options.is_confirmed ? Json{{"sure", true}} : Json::object());
+    const Json reply = ask_to_leave(visit, globals, "network.leave",
+                                    options.is_confirmed ? Json{{"sure", true}} : Json::object());
     advise(about_jobs);
     advise_on_payloads(reply);
     const auto end = std::chrono::steady_clock::now() + kLeavingMax;

@@ -2,12 +2,14 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <cstdio>
 #include <cstring>
 #include <fstream>
 
 #include "api/rules.h"
 #include "api/status.h"
 #include "cli/backup/queue_settings.h"
+#include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
 #include "config/text/hint.h"
 
@@ -50,7 +52,7 @@ std::string how_to_bring_jobs() {
 
 }  // namespace
 
-std::string export_plan(Visit& visit, bool with_queues) {
+void print_plan(Visit& visit, bool with_queues) {
     const auto network = visit.ask<api::NetworkState>().network;
     if (!network) throw Stop{kExitRefused, "this host is in no network"};
     const auto rules = visit.ask<api::Rules>();
@@ -71,15 +73,17 @@ std::string export_plan(Visit& visit, bool with_queues) {
     for (const api::TopicRule& rule : rules.topics)
         text.append("\n").append(config::to_text(config::NetworkPlan::Acl{rule.topic, rule.roles}));
     const auto queues = visit.ask<api::Queues>();
-    if (with_queues && !queues.is_complete)
-        warn_once("this host has not caught up, so it may not know all queues");
     if (with_queues)
         for (const api::Queue& queue : queues.queues) text += table_of_queue(queue);
     if (!queues.queues.empty())
         advise(with_queues ? "The jobs are not in this file. On one holder of each queue, " +
                                  how_to_bring_jobs()
                            : "The network's queues are not in this file; --queues adds them.\n");
-    return text;
+    // It is printed all the same, since after a disaster there may be no better source.
+    std::fputs(text.c_str(), stdout);
+    if (!rules.is_complete || (with_queues && !queues.is_complete))
+        throw Stop{kExitRefused,
+                   std::string("this file may lack hosts, ACLs and queues, as ") + kNotSynced};
 }
 
 config::NetworkPlan load_plan(const std::string& file) {

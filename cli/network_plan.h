@@ -8,8 +8,8 @@
 // The hosts, names, roles and ACLs of a network as a file, from which another is created.
 namespace hearsay::client {
 
-// With comments that help to review it.
-std::string export_plan(Visit& visit, bool with_queues);
+// Prints it with comments that help to review it. Then stops if this host has not caught up.
+void print_plan(Visit& visit, bool with_queues);
 // This and create_from_plan() throw Stop.
 config::NetworkPlan load_plan(const std::string& file);
 // Returns the reply of `network.create`. The network admits nobody but the hosts of the plan.

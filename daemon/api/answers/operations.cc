@@ -64,15 +64,12 @@ void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
     });
 }
 
-// `command` is the one that makes this host leave its network.
-std::optional<ApiError> refuse_stranding_jobs(const ApiContext& context, const char* command) {
+std::optional<ApiError> refuse_stranding_jobs(const ApiContext& context) {
     const std::string loss = context.use.warn_of_losing(context.target.identity().id);
     if (loss.empty()) return std::nullopt;
-    const std::string hearsay = '`' + config::hint::sudo() + "hearsay ";
     return ApiError{"only_copy", "this host stays in its network: " + loss +
-                                     ". Let the jobs finish, or hand those of queues over with " +
-                                     hearsay + "queue retire`. To leave them behind: " + hearsay +
-                                     command + " --yes`"};
+                                     ". Let the jobs finish, or hand those of queues over with `" +
+                                     config::hint::sudo() + "hearsay queue retire`"};
 }
 
 void change_tags(const ApiCall& to, const TagsRequest& request, Tags tags, Tags persistent) {
@@ -242,8 +239,7 @@ void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
 
 void answer_leave(const ApiCall& to, const LeaveNetworkRequest& request) {
     if (!request.sure)
-        if (const auto error = refuse_stranding_jobs(to.context, "network leave"))
-            return to.refuse(*error);
+        if (const auto error = refuse_stranding_jobs(to.context)) return to.refuse(*error);
     const std::string jobs = folder_of_jobs(to.context.target);
     if (const auto refusal = to.context.target.leave_network()) return to.done(refusal);
     to.ok([&](JsonWriter& json) {
@@ -264,8 +260,7 @@ void answer_replace(const ApiCall& to, const ReplaceRequest& request) {
     if (!seeds) return;
     const auto token = crypto::decode_any_token(request.token);
     if (!request.sure && token && token->network.id != to.context.target.identity().network)
-        if (const auto error = refuse_stranding_jobs(to.context, "network join --replace"))
-            return to.refuse(*error);
+        if (const auto error = refuse_stranding_jobs(to.context)) return to.refuse(*error);
     const std::string jobs = folder_of_jobs(to.context.target);
     const auto next = to.context.target.replace_network(request.token, *seeds);
     if (!next) return to.refuse(error_of(next.error()));

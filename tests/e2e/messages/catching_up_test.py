@@ -26,6 +26,8 @@ class CatchingUp(Case):
         for verb in LISTINGS:
             self.assertIs(json.loads(self.beta.command(*verb.split(), "--json").stdout)["complete"], is_complete, verb)
         self.assertIn(f"\nhearsay_synced {is_complete:d}\n", self.beta.command("metrics").stdout)
+        exported = self.beta.command("network", "export")
+        self.assertEqual((exported.returncode, "[[host]]" in exported.stdout), (0 if is_complete else 1, True))
         self.assertEqual("\nsync " not in self.beta.command("status").stdout, is_complete)
         self.assertEqual(self.beta.command("wait", "--synced", "--timeout=0s").returncode, 0 if is_complete else 1)
 

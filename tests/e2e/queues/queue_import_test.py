@@ -127,7 +127,8 @@ class Importing(JobsCase):
         token = a.folder / "token"
         token.write_text(new.call("network.invite", roles=["payer"])["token"])
         move = ("network", "join", "--replace", "--token-file", token, "--seed", new.address())
-        self.assertRegex(a.command(*move).stderr, "only copy of jobs of the queue work.*join --replace --yes")
+        self.assertRegex(a.command(*move).stderr, "only copy of jobs of the queue work.*"
+                         f"join --replace --token-file {token} --seed {new.address()} --yes")
         a.call("network.replace", token=a.call("network.token")["token"])  # its own network is no move
         a.command(*move, "--yes", check=True)
         self.await_holders([a, new], 2)
