@@ -149,23 +149,6 @@ std::set<std::string> collect(Visit& visit, const Globals& globals, const AskOpt
     }
 }
 
-// A tag, a role or a wildcard may cover hosts that have no responder, or have left. A host that is
-// given by its name, key or address, or in a range, must answer.
-void require_named_hosts(Visit& visit, const AskOptions& options,
-                         const std::set<std::string>& answered) {
-    const auto narrows = [](const std::string& word) { return word[0] == '&' || word[0] == '!'; };
-    std::vector<std::string> words = options.to;
-    std::erase_if(words, [&](const std::string& word) {
-        return !narrows(word) && word.find_first_of("=@*?") != word.npos;
-    });
-    if (std::ranges::all_of(words, narrows)) return;
-    std::vector<std::string> missing;
-    for (const api::SelectedHost& host : select_hosts(visit, words).hosts)
-        if (!answered.contains(host.id)) missing.push_back(host.label);
-    if (!missing.empty())
-        throw Stop{kExitRefused, "asked by name, and gave no reply: " + some_of(missing)};
-}
-
 Stop nobody_answers(const std::string& topic) {
     return {kExitRefused, "nobody answers " + printable(topic) +
                               "; to start a responder, run on any host: hearsay answer " +
@@ -222,7 +205,7 @@ void ask(const Globals& globals, const AskOptions& options) {
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
     if (!is_complete || others.has_failed_away) throw Stop{kExitRefused, ""};
     if (!options.is_for_one && !(others.without.empty() && others.away.empty()))
-        require_named_hosts(visit, options, answered);
+        require_named_hosts(visit, options.to, answered);
 }
 
 }  // namespace

@@ -1,6 +1,7 @@
 // The programs of all hosts, and how they do their work.
 #include <cstdio>
 #include <map>
+#include <set>
 
 #include "api/clients.h"
 #include "cli/shared/arguments.h"
@@ -97,9 +98,7 @@ api::Clients ask_for_clients(const Globals& globals, const ClientsOptions& optio
         .ask<api::Clients>(request);
 }
 
-void list_clients(const Globals& globals, const ClientsOptions& options) {
-    if (options.topic) refuse_host_as_operand(globals, *options.topic, std::nullopt, options.to);
-    api::Clients reply = ask_for_clients(globals, options);
+void print_clients(api::Clients reply, const Globals& globals, const ClientsOptions& options) {
     if (options.only_problems) {
         for (api::HostClients& host : reply.hosts) {
             std::erase_if(host.clients, [](const api::Client& one) { return one.problem.empty(); });
@@ -117,6 +116,18 @@ void list_clients(const Globals& globals, const ClientsOptions& options) {
                (options.only_problems ? "has a problem" : "subscribes, answers or works") +
                (options.topic ? " on " + printable(*options.topic) : "") + ".\n");
     tell_if_incomplete(reply.is_complete);
+}
+
+void list_clients(const Globals& globals, const ClientsOptions& options) {
+    if (options.topic) refuse_host_as_operand(globals, *options.topic, std::nullopt, options.to);
+    const api::Clients reply = ask_for_clients(globals, options);
+    print_clients(reply, globals, options);
+    if (options.to.empty()) return;
+    std::set<std::string> answered;
+    for (const api::HostClients& host : reply.hosts)
+        if (host.status == "ok") answered.insert(host.id);
+    Visit visit(globals);
+    require_named_hosts(visit, options.to, answered);
 }
 
 }  // namespace

@@ -8,6 +8,7 @@
 
 #include "cli/shared/arguments.h"
 #include "cli/shared/host_list.h"
+#include "cli/shared/sending.h"
 #include "client/handle.h"
 #include "client/requests.h"
 #include "os/process/program.h"
@@ -268,6 +269,20 @@ void refuse_host_as_operand(const Globals& globals, const std::string& topic,
         if (selected.empty() || !changes_selection(option, selected, *meant)) continue;
         throw selector_as_operand(option, operand, operand == topic ? "topic" : "payload");
     }
+}
+
+void require_named_hosts(Visit& visit, std::vector<std::string> words,
+                         const std::set<std::string>& answered) {
+    const auto narrows = [](const std::string& word) { return word[0] == '&' || word[0] == '!'; };
+    std::erase_if(words, [&](const std::string& word) {
+        return !narrows(word) && word.find_first_of("=@*?") != word.npos;
+    });
+    if (std::ranges::all_of(words, narrows)) return;
+    std::vector<std::string> missing;
+    for (const api::SelectedHost& host : select_hosts(visit, words).hosts)
+        if (!answered.contains(host.id)) missing.push_back(host.label);
+    if (!missing.empty())
+        throw Stop{kExitRefused, "asked by name, and gave no reply: " + some_of(missing)};
 }
 
 bool names_a_host(const Globals& globals, const std::string& word) try {

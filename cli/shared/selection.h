@@ -1,6 +1,7 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -37,6 +38,10 @@ void refuse_hosts_in_command(const Globals& globals, const SelectionTail& tail,
 void refuse_host_as_operand(const Globals& globals, const std::string& topic,
                             const std::optional<std::string>& payload,
                             const std::vector<std::string>& words);
+// Stops if `words` give a host by its name, key or address, or in a range, whose key is not among
+// `answered`. A tag, a role or a wildcard may cover hosts that have nothing to say, or have left.
+void require_named_hosts(Visit& visit, std::vector<std::string> words,
+                         const std::set<std::string>& answered);
 // Whether `word` selects a host. False too if the daemon cannot be asked.
 bool names_a_host(const Globals& globals, const std::string& word);
 // The reply of the operation `select`.

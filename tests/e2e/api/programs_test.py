@@ -174,6 +174,10 @@ class Programs(ProgramsCase):
         self.assertEqual(done.returncode, 0)
         self.assertRegex(done.stderr, "^(Did not answer|Offline): b\n$")
         self.assertRegex(done.stdout, r"\nc .* responder +\* +0 +0 +0 +0 ")
+        named = a.command("clients", "--timeout", "1s", "--to", "b", "--to", "c")
+        self.assertEqual(named.returncode, 1)
+        self.assertIn("asked by name, and gave no reply: b\n", named.stderr)
+        self.assertEqual(a.command("clients", "--to", "a", "--to", "c").returncode, 0)
         eventually(lambda: a.states()["b"] == "failed", "b to have failed", 30)
         self.assertEqual([(host["label"], host["status"]) for host in json.loads(
             a.command("clients", "--json").stdout)["hosts"]], [("a", "ok"), ("b", "offline"), ("c", "ok")])
