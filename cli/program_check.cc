@@ -62,10 +62,12 @@ std::vector<Finding> problems_of_command(const ConfiguredCommand& command) {
     const std::string& program = command.words[0];
     const bool has_our_path = Installation::current().is_of_user;
     const std::string path = os::find_program(program, has_our_path ? nullptr : os::kSystemPath);
-    if (const std::string word = word_for_a_shell(command.words); !word.empty())
+    if (const std::string word = word_for_a_shell(command.words); !word.empty()) {
         add("the program gets " + word + " literally; to use a shell: " + command.key +
                 R"( = ["/bin/sh", "-c", "..."])",
             "man hearsay-" + command.kind + "s");
+        found.back().is_note = false;  // the command would succeed without having done its work
+    }
     const bool is_privileged = config::is_privileged_user(command.user) && !path.empty();
     for (const std::string& file : {path, config::script_of(command.words)})
         if (is_privileged && !file.empty())

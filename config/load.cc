@@ -186,6 +186,7 @@ private:
             if (key.kind == Kind::topics) remember_topics(key, value);
             if (key.kind == Kind::hosts) look_twice(key, value);
             if (key.kind == Kind::duration) note_doubt(key, value, duration_doubt(value.text));
+            if (key.kind == Kind::size) note_doubt(key, value, point_doubt(value.text));
             if (key.is_rate()) note_doubt(key, value, rate_doubt(value.text));
         }
         if (loaded_.problems.size() != before + 1) return;

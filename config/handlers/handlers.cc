@@ -214,8 +214,7 @@ private:
                 note_dead(value, in_quotes(handler.topic) + " begins or ends with a space; write " +
                                      in_quotes(bare));
             else if (const std::string doubt = pattern_warning(handler.topic); !doubt.empty())
-                result_.doubts.push_back(
-                    {result_.file, value.line, value.column, "on.topic", doubt});
+                note_dead(value, doubt + ". Write ? for such a character itself");
         } else if (key == "file") {
             take_text(value, handler.file);
             if (handler.file.find('/') != std::string::npos)

@@ -86,6 +86,8 @@ class Commands(HandlersCase):
                 ('"ci"', '"web*"', "the only pattern allowed"),
                 ('"ci"', '"@Ops"', 'write "@ops"'),
                 ('"t"', '"t "', 'write "t"'),
+                ('"t"', '"orders.>"', "as in 'orders.*'"),
+                ('true"', 'true", ">", "log"', "gets > literally"),
                 ('"t"', "\u201ct\u201d", 'not curly ones: topic = "t";'),
                 ('["/bin/true"]', '"~/bin/x"', 'run = ["/home/USER/bin/x"]'),
                 ('["/bin/true"]', '["~/bin/x"]', 'run = ["/home/USER/bin/x"]'),
@@ -95,7 +97,6 @@ class Commands(HandlersCase):
                 self.assertIn(advice, checked.stderr)
                 self.assertEqual(checked.returncode, 1)
         self.assertIn("needs its own quotes", self.check(GOOD.replace("true", "true -x")).stderr)
-        self.assertIn("gets > literally", self.check(GOOD.replace("true", 'true", ">", "log')).stderr)
         self.assertEqual(self.check(GOOD.replace('"ci"', '"Ci.lan", "ci#k3nq", "@ops", "*"')).stderr, "")
 
     def test_a_file_goes_on_working_beside_a_word_that_matches_nobody(self):
