@@ -41,8 +41,10 @@ void list_groups(const Globals& globals, bool is_json) {
                    some_of(hosts)});
     }
     if (table.empty())
-        std::fputs("There is no queue group; `hearsay subscribe TOPIC --group NAME` joins one.\n",
-                   stderr);
+        std::fputs(
+            "There is no queue group; `hearsay subscribe TOPIC --group NAME --exec COMMAND` "
+            "joins one.\n",
+            stderr);
     else
         std::fputs(table.text(globals.paint).c_str(), stdout);
 }

@@ -122,7 +122,10 @@ void start_run(const Globals& globals, const RunOptions& options, const Selectio
         request.command.insert(request.command.begin(),
                                options.script.substr(options.script.rfind('/') + 1));
     if (!options.is_sealed && request.command.back() == "--sealed")
-        warn_once("this is not sealed: after --, --sealed is an argument of the command");
+        throw Stop{kExitUsage,
+                   "this would not be sealed, since --sealed behind -- is an argument of the "
+                   "command: write hearsay run --sealed ... -- COMMAND. If the command takes "
+                   "--sealed itself, give that before its last argument"};
     if (!options.sends_input) refuse_unsent_input();
     const std::string input = options.sends_input ? read_run_input() : "";
     std::vector<const char*> environment;

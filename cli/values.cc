@@ -14,6 +14,7 @@
 #include "cli/shared/arguments.h"
 #include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
+#include "cli/shared/standard_input.h"
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
@@ -56,6 +57,8 @@ void set(const Globals& globals, const SetOptions& options) {
                              (S_ISFIFO(input.st_mode) || S_ISREG(input.st_mode)))
         throw Stop{kExitUsage, R"-(standard input is not read; write "$(cat)" for its text, )-"
                                R"(or add </dev/null to store "-")"};
+    if (options.command.empty())
+        refuse_ignored_input(R"-(To store its text, write "$(cat)" as the value)-");
     Visit visit(globals);
     visit.use([&](Client& client) { client.set(key, value, how); });
     if (options.is_json) print_json_line({{"schema", 1}, {"key", key}, {"value", value}});

@@ -1,9 +1,6 @@
 #include "cli/run/input.h"
 
 #include <fcntl.h>
-#include <poll.h>
-#include <sys/ioctl.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <array>
@@ -11,6 +8,7 @@
 #include <cstring>
 
 #include "api/run.h"
+#include "cli/shared/standard_input.h"
 #include "cli/shared/visit.h"
 #include "config/text/encoding.h"
 #include "os/file_descriptor.h"
@@ -32,23 +30,10 @@ std::string read_for_run(int fd, const std::string& name) {
     throw Stop{kExitRefused, name + " is larger than 1 MiB; `hearsay share` sends large files"};
 }
 
-// A script that reads its own input, as `while read host` does, passes it on to every command. A
-// file shows that by its offset. A pipe does not, so whatever waits in one counts.
-bool is_input_meant_for_us() {
-    constexpr int kWriterStartMs = 250;  // the writer of a pipeline starts at the same time
-    struct stat ours {};
-    if (fstat(STDIN_FILENO, &ours) != 0) return false;
-    if (S_ISREG(ours.st_mode)) return ours.st_size > 0 && lseek(STDIN_FILENO, 0, SEEK_CUR) == 0;
-    if (!S_ISFIFO(ours.st_mode)) return false;
-    pollfd input{STDIN_FILENO, POLLIN, 0};
-    poll(&input, 1, kWriterStartMs);
-    return is_input_waiting();
-}
-
 }  // namespace
 
 void refuse_unsent_input() {
-    if (is_input_meant_for_us())
+    if (has_unread_input())
         throw Stop{kExitUsage,
                    "the command would not get this standard input. To send it, write `hearsay run "
                    "--stdin ...`; to run the command without it, add </dev/null"};
@@ -66,11 +51,6 @@ std::string read_run_script(const std::string& path) {
         throw Stop{kExitRefused, printable(path) + " is not UTF-8 but UTF-16; save it as UTF-8"};
     if (script.empty()) throw Stop{kExitRefused, printable(path) + " is empty"};
     return script;
-}
-
-bool is_input_waiting() {
-    int size = 0;
-    return isatty(STDIN_FILENO) == 0 && ioctl(STDIN_FILENO, FIONREAD, &size) == 0 && size > 0;
 }
 
 }  // namespace hearsay::client

@@ -9,8 +9,6 @@ namespace hearsay::client {
 std::string read_run_input();
 // The file of --script, without a byte order mark. Each target removes Windows line ends.
 std::string read_run_script(const std::string& path);
-// Whether a pipe or file on standard input has bytes. It consumes none.
-bool is_input_waiting();
 // For a run without --stdin. Refuses input that was meant for its command, which would get none:
 // `run -- tee FILE <new` would empty FILE on each target.
 void refuse_unsent_input();

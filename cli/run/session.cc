@@ -14,11 +14,11 @@
 #include "api/runs.h"
 #include "api/status.h"
 #include "base/utf8.h"
-#include "cli/run/input.h"
 #include "cli/run/live_output.h"
 #include "cli/run/tally.h"
 #include "cli/shared/grant_hint.h"
 #include "cli/shared/sending.h"
+#include "cli/shared/standard_input.h"
 #include "config/text/hint.h"
 #include "crypto/ids.h"
 #include "os/signals.h"
@@ -79,13 +79,12 @@ public:
         : globals_(globals), request_(request), visit_(globals), live_(request.is_json) {}
 
     void attend() {
-        warn_of_input();
         note_run_signals(request_.is_live);
         visit_.use([&](Client& client) { open(client); });
         visit_.use([&](Client& client) { drive(client); });
         live_.finish();
         print_summary();
-        warn_of_input();  // a slow writer's has come by now
+        warn_of_late_input();
         tell_next_steps();
         judge();
     }
@@ -94,9 +93,10 @@ private:
     bool is_new() const { return !request_.command.empty(); }
     bool is_sealed() const { return request_.plan.sealed != 0; }
 
-    void warn_of_input() const {
+    // Before the run, the pipe of a slow parent or of ssh could not be told from an idle one.
+    void warn_of_late_input() const {
         if (is_new() && !request_.sends_input && is_input_waiting())
-            warn_once("the command gets no input; add --stdin to send it this standard input");
+            warn_once("the command got no input; add --stdin to send it this standard input");
     }
 
     // The library refuses only after it has selected hosts, which would be listed as silent.

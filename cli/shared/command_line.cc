@@ -42,6 +42,46 @@ FirstOperand first_operand(const LineWords& words, const CLI::App& verb) {
     return found;
 }
 
+// An error does not repeat such a line.
+bool is_likely_secret(const LineWords& words) {
+    return std::ranges::any_of(words, [](const std::string& word) {
+        return option_name_in(word) == "--env" || word == "--sealed";
+    });
+}
+
+bool is_shell_operator(const std::string& word) {
+    constexpr std::array kOperators{"|", "||", "&", "&&", ";", "<", ">", ">>", "2>", "2>&1", "&>"};
+    return std::ranges::count(kOperators, word) > 0;
+}
+
+// The error for `echo a '|' wc`, where the command is all from `command` to the end of the line.
+std::string operator_in_command(const LineWords& words, LineWords::const_iterator command) {
+    if (command == words.end() || *command == "--") return "";
+    const auto sign = std::find_if(command, words.end(), is_shell_operator);
+    if (sign == words.end()) return "";
+    std::string script;
+    for (auto word = command; word != words.end(); ++word)
+        script.append(script.empty() ? "" : " ")
+            .append(is_shell_operator(*word) ? *word : shell_word(*word));
+    return "the command is not run by a shell, so " + *sign +
+           " would be passed to the program. If that is meant, write -- before the command; for a "
+           "shell, write: sh -c " +
+           (is_likely_secret(words) ? "'...'" : printable(shell_word(script)));
+}
+
+// `option` takes the rest of the line, but only one word if it is written as --exec=bash.
+std::string slip_behind_option(const LineWords& words, const std::string& option) {
+    const auto found = std::ranges::find_if(words, [&](const std::string& word) {
+        return word == "--" || word.substr(0, word.find('=')) == option;
+    });
+    if (found == words.end() || *found == "--" || found + 1 == words.end()) return "";
+    if (*found == option) return operator_in_command(words, found + 1);
+    if (found[1].starts_with("--")) return "";
+    const std::string program = found->substr(option.size() + 1);
+    return printable(found[1] + " would be no part of the command; write " + option + " " +
+                     shell_word(program) + " " + shell_word(found[1]) + " ... at the end");
+}
+
 // The error for options of hearsay behind the command of `run`, with both lines that may be meant.
 std::string option_behind_command(const LineWords& words, const CLI::App& verb) {
     const auto command = first_operand(words, verb).at;
@@ -51,11 +91,7 @@ std::string option_behind_command(const LineWords& words, const CLI::App& verb) 
     if (first == words.end()) return "";
     const std::string question =
         "is " + option_name_in(*first) + " for hearsay or for the command?";
-    // The line is not repeated if it is likely to hold a secret.
-    if (std::ranges::any_of(words, [](const std::string& word) {
-            return option_name_in(word) == "--env" || word == "--sealed";
-        }))
-        return question + " Separate them: hearsay run OPTIONS -- COMMAND";
+    if (is_likely_secret(words)) return question + " Separate them: hearsay run OPTIONS -- COMMAND";
     std::string start = "hearsay";
     for (auto word = words.begin(); word != command; ++word) start += " " + shell_word(*word);
     std::string all;
@@ -98,7 +134,12 @@ std::string slip_in_line(const std::vector<std::string>& words, const CLI::App& 
         const bool is_parted = word != words.end() && *word == "--";
         return is_parted ? "NAME is missing: hearsay " + name + " NAME -- COMMAND" : "";
     }
-    return name == "run" ? option_behind_command(words, verb) : "";
+    if (name == "run") {
+        const std::string slip = option_behind_command(words, verb);
+        return slip.empty() ? operator_in_command(words, first_operand(words, verb).at) : slip;
+    }
+    const CLI::Option* const command = command_option(verb);
+    return command == nullptr ? "" : slip_behind_option(words, command->get_name());
 }
 
 void join_command_of_run(std::vector<std::string>& words, const CLI::App& verb) {

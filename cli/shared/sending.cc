@@ -11,6 +11,7 @@
 #include "api/json/reader.h"
 #include "base/utf8.h"
 #include "cli/shared/arguments.h"
+#include "cli/shared/standard_input.h"
 #include "crypto/ids.h"
 
 namespace hearsay::client {
@@ -48,7 +49,11 @@ bool read_input(std::string& to) {
     return size > 0;
 }
 
-std::string typed_payload(const std::string& typed) { return typed == "-" ? whole_input() : typed; }
+std::string typed_payload(const std::string& typed) {
+    if (typed == "-") return whole_input();
+    refuse_ignored_input("To send it, write - as the payload");
+    return typed;
+}
 
 void add_payload(Json& object, std::string_view payload) {
     if (is_utf8(payload))

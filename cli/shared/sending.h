@@ -19,7 +19,7 @@ inline constexpr std::size_t kPayloadSizeMax = std::size_t{1} << 20;
 
 // Appends what standard input has; false at its end.
 bool read_input(std::string& to);
-// What was typed, in UTF-8; all of standard input for "-".
+// What was typed; all of standard input for "-". Stops if it would ignore input that was given.
 std::string typed_payload(const std::string& typed);
 // As "payload"; what is no text as "payload_base64", so that neither can be taken for the other.
 void add_payload(Json& object, std::string_view payload);

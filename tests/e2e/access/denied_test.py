@@ -76,8 +76,6 @@ class Denied(SharedNetwork):
         for words in (["answer", "*", "--exec", "true"], ["subscribe", "*"], ["get"]):
             self.command(*words).wait_for("hearsay: warning: db/* is left out")
         self.python("hearsay.subscribe('*', path=path)").wait_for("db/* is left out")
-        self.assertIn("hearsay: warning: services is a key of", self.typed("set", "services", "x").stderr)
-        self.python("hearsay.Client(path).set('services', 'x')").wait_for("services is a key of")
 
     def test_a_command_that_reconnects_ends_when_it_is_denied(self):
         responder = self.command("answer", "db/load", "--exec", "true")

@@ -60,8 +60,8 @@ class Metrics(Case):
     def test_the_help_of_each_metric_names_what_is_measured_and_its_unit(self):
         [alpha] = self.network_of("alpha")
         alpha.call("queue.create", queue="mail", topics=["mail/*"])
-        for words in ("subscribe", "t", "--group", "workers"), ("subscribe", "--queue", "mail", "--exec", "cat"):
-            alpha.command(*words, "--timeout", "100ms")
+        for words in ("t", "--group", "workers"), ("--queue", "mail"):
+            alpha.command("subscribe", *words, "--exec", "cat", "--timeout", "100ms")
         texts = dict(re.findall(r"^# HELP hearsay_(\S+) (.*)", alpha.command("metrics").stdout, re.M))
         self.assertGreater(len(texts), 100)
         self.assertEqual(len(set(texts.values())), len(texts))

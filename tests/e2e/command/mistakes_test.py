@@ -22,6 +22,11 @@ MISTAKES = {
     "subscribe t --exec 'echo $HEARSAY_TOPIC'": "so $ would be passed",
     "events --exec 'true && date'": "so & would be passed",
     "answer t --exec 'date; date'": "so ; would be passed",
+    "answer t --exec echo 'a b' '|' wc": r"""sh -c 'echo '\''a b'\'' | wc'""",
+    "answer t --exec=bash worker": "write --exec bash worker",
+    "set k v --while-running true '&&' date": "sh -c 'true && date'",
+    "run cat notes '>' copy": "sh -c 'cat notes > copy'",
+    "subscribe t --group g --lines": "--group needs --exec",
     "answer t --exec cat --drain-timeout 1s": "put --drain-timeout before it",
     "subscribe --queue mail": "hearsay queue show mail",
     "subscribe 'new/*' --queue new --lines": "add --exec cat",
@@ -78,10 +83,9 @@ AS_MEANT = ["subscribe t --exec cat", "subscribe t notes --exec cat", "subscribe
             "queue set mail --max-jobs 50 'mail/*'", "queue set mail --max-rate 1/7s --max-running 0",
             "publish t --to alpha hello", "publish t --to alpha size=3", "publish t --to alpha -- beta",
             "publish t --header a=1 -- b=2", "publish --ttl 5 t min", "publish t x --ttl 1.500s", "publish -- 't*' x",
-            "set k v --while-running -- true --for 1h"]
-READ_PATTERNS = ["subscribe {}", "subscribe {} --follow", "get {}", "kept {}", "clients {} --local",
-                 "withdraw --topic {}"]
-MAKE_JOBS = ["subscribe {} --group workers", "subscribe {} --queue new --exec cat",
+            "set k v --while-running -- true --for 1h", "set k v --while-running -- true '|'", "subscribe a?b"]
+READ_PATTERNS = ["subscribe {}", "subscribe {} --follow", "get {}", "kept {}", "answer {} --exec cat"]
+MAKE_JOBS = ["subscribe {} --group workers --exec cat", "subscribe {} --queue new --exec cat",
              "subscribe {} --queue mail --exec cat", "queue create orders {}", "queue create mail {}",
              "queue set mail {} --yes"]
 DOUBTFUL = {"orders.>": "orders.*'", "sensors/#": "sensors/*'", "orders/+/new": "orders/*/new'",
@@ -160,23 +164,49 @@ class Mistakes(Case):
         self.alpha.call("queue.create", queue="literal", topics=["a?b"])
         self.assertEqual(self.type("publish a,b x --queue literal").returncode, 0)
 
-    def test_a_reader_is_warned_of_such_a_pattern(self):
-        for line in READ_PATTERNS:
-            for pattern, advice in DOUBTFUL.items():
-                said = self.type(line.format(shlex.quote(pattern))).stderr
-                self.assertEqual(said.count(advice), 1, f"{line}: {said}")
-        with (self.cwd / "said").open("w") as said:
-            responder = subprocess.Popen(self.alpha.command_line("answer", "orders/#", "--exec", "cat"), stderr=said)
-        self.addCleanup(responder.wait)
-        self.addCleanup(responder.kill)
-        eventually(lambda: "as in 'orders/*'" in (self.cwd / "said").read_text(), "the responder's warning")
+    def test_no_reader_gets_such_a_pattern(self):
+        for pattern, advice in DOUBTFUL.items():
+            for line in READ_PATTERNS:
+                done = self.type(line.format(shlex.quote(pattern)))
+                self.assertEqual((done.returncode, done.stderr.count(advice)), (2, 1), done)
+            for line in "clients {} --local", "withdraw --topic {}":
+                self.assertEqual(self.type(line.format(shlex.quote(pattern))).stderr.count(advice), 1, line)
+            with self.alpha.api() as program:
+                self.assertIn(advice, program.call("subscribe", topics=[pattern])["warnings"][0])
 
-    def test_the_pattern_of_a_handler_is_checked(self):
-        (self.cwd / "on.toml").write_text(
-            '[[on]]\ntopic = "orders.>"\nfrom = ["*"]\nrun = ["/bin/true"]\nuser = "nobody"\n')
-        done = self.type("config check --as handlers on.toml")
-        self.assertEqual(done.returncode, 0, done.stderr)
-        self.assertIn("as in 'orders.*'", done.stderr)
+    def test_input_that_would_be_ignored_is_refused_unless_it_is_meant_for_others(self):
+        hearsay = shlex.join(map(str, self.alpha.command_line()))
+        (self.cwd / "new").write_text("one\ntwo\n")
+
+        def shell(line):
+            return subprocess.run(["bash", "-c", line + "; exit $?"], stdin=subprocess.DEVNULL, cwd=self.cwd,
+                                  capture_output=True, text=True, timeout=PATIENCE, check=False)
+
+        for words in "publish t wrong", "set k wrong", "ask t wrong", "ask t":
+            for form in "{} <new", "cat new | {}", "(sleep 0.5; cat new) | {}":
+                done = shell(form.format(f"{hearsay} {words}"))
+                self.assertEqual(done.returncode, 2, done)
+                self.assertIn("would not be read", done.stderr)
+        self.assertEqual(self.alpha.call("get", keys=["k"])["values"], [])
+        loop = f"while read word; do {hearsay} publish t $word || exit; done"
+        relay = shlex.quote(f"{hearsay} publish t relayed")
+        for line in (f"{loop} <new", f"cat new | {loop}", f"true | {hearsay} publish t empty",
+                     f"{hearsay} subscribe t --since 1h --count 1 --exec {relay}",
+                     f"{hearsay} set k v --while-running grep -q two <new"):
+            done = shell(line)
+            self.assertEqual(done.returncode, 0, done)
+        self.assertEqual(self.type("subscribe t --since 1h --lines").stdout.split(),
+                         ["one", "two", "one", "two", "empty", "relayed"])
+
+    def test_a_size_that_may_have_a_separator_of_thousands_is_doubted_in_a_file(self):
+        (self.cwd / "draft.toml").write_text('[files]\nroom = "1.000GB"\nrate = "2.500MB/s"\n')
+        said = self.type("config check draft.toml").stderr
+        self.assertRegex(said, "warning: .*files.room.* write 1000GB")
+        self.assertRegex(said, "warning: .*files.rate.* write 2500MB/s")
+
+    def test_the_key_of_the_health_checks_is_refused_before_they_would_overwrite_it(self):
+        self.assertRaisesRegex(Refused, "^reserved", self.alpha.call, "set", key="services", value="web,db")
+        self.assertEqual(self.alpha.call("get", keys=["services"])["values"], [])
 
 
 if __name__ == "__main__":

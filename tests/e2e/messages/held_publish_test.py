@@ -45,7 +45,7 @@ class HeldPublish(Case):
                            + b"\n" + bytes(1000 * 1000))
         eventually(lambda: a.call("status")["waiting"]["topics"], "the flood to wait")
         commands = [pool.submit(subprocess.run, a.command_line("publish", "t", word), input=b"line\n",
-                                timeout=HELD_FOR + 3 * PATIENCE) for word in ("one", "--lines")]
+                                timeout=HELD_FOR + 3 * PATIENCE) for word in ("-", "--lines")]
         in_c = pool.submit(publish_in_c, path)
         in_python = pool.submit(self.enterContext(hearsay.Client(path, 2)).publish, "t", "python")
         hurried_c = pool.submit(publish_in_c, path, 3000)

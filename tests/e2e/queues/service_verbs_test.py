@@ -45,7 +45,8 @@ class Verbs(HandlersCase):
 class Groups(Verbs):
     def test_each_job_is_printed_by_one_worker_and_a_leave_repeats_nothing(self):
         a, b = self.network_of("a", "b")
-        words = ("subscribe", "jobs/*", "--group", "workers", "--json")
+        words = ("subscribe", "jobs/*", "--group", "workers", "--exec-jobs", "1",
+                 "--exec", "sh -c 'echo $(cat) $HEARSAY_ATTEMPT $HEARSAY_REPEAT'")
         few, rest = self.begin(a, *words, "--count", "3"), self.begin(b, *words)
         for daemon in (a, b):
             self.await_workers(daemon, 2)
@@ -58,10 +59,9 @@ class Groups(Verbs):
         jobs = []
         for worker in (few, rest):
             printed, errors = worker.communicate(timeout=PATIENCE)
-            self.assertEqual((worker.returncode, errors), (0, ""))
-            jobs += map(json.loads, printed.splitlines())
-        self.assertEqual(sorted((int(job["payload"]), job["attempt"], job["repeat"]) for job in jobs),
-                         [(n, 1, False) for n in range(60)])
+            self.assertEqual(worker.returncode, 0, errors)
+            jobs += printed.splitlines()
+        self.assertEqual(sorted(jobs), sorted(f"{n} 1 0" for n in range(60)))
 
     def test_a_failed_command_is_tried_again_and_then_reported(self):
         (a,) = self.network_of("a")

@@ -44,13 +44,23 @@ class Streams(RunCase):
             return subprocess.run(["bash", "-c", line + "; exit $?"], stdin=subprocess.DEVNULL, cwd=self.folder,
                                   capture_output=True, text=True, timeout=PATIENCE, check=False)
 
-        for line in "{} <new", "timeout 1m {} <new", "{} <<<text", "cat new | timeout 1m {}", "cat new | ({}; exit $?)":
+        # This writer prints only once the run has ended.
+        late = "(until [ -e over ]; do sleep 0.1; done; cat new) | ({}; code=$?; touch over; exit $code)"
+        for line in ("{} <new", "timeout 1m {} <new", "{} <<<text", "cat new | timeout 1m {}",
+                     "cat new | ({}; exit $?)", late):
             done = shell(line.format(f"{run} tee {kept}"))
             self.assertEqual((done.returncode, kept.read_text()), (2, "old"), line)
             self.assertIn("--stdin", done.stderr)
         for line in (f"while read word; do {run} echo $word; done <new",
                      f"cat new | while read word; do {run} echo $word </dev/null; done"):
             self.assertEqual(shell(line).stdout, "beta: exit 0\n  one\nbeta: exit 0\n  two\n", line)
+
+    def test_the_idle_pipe_of_a_parent_is_no_input(self):
+        self.hosts("beta")
+        ours, theirs = os.pipe()
+        with open(ours) as idle, open(theirs, "w"):
+            done = self.with_input(idle, "echo", "ran")
+        self.assertEqual((done.returncode, done.stdout, done.stderr), (0, "beta: exit 0\n  ran\n", ""))
 
     def test_input_script_directory_and_variables_arrive_and_unsent_input_is_left_alone(self):
         self.hosts("beta")

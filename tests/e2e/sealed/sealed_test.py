@@ -104,10 +104,10 @@ class Sealed(SharedNetwork):
         self.typed("run", "--sealed", "--to", "@db", "--", "env", f"PGPASSWORD={secret}", "true")
         self.assertNotIn(secret, self.keeper.log + self.services["db1"].log)
 
-    def test_the_flag_behind_the_command_gives_a_warning(self):
-        done = self.typed("run", "--to", "@db", "--", "echo", "--sealed")
-        self.assertEqual(done.stdout, "db1: exit 0\n  --sealed\n")
-        self.assertIn("this is not sealed", done.stderr)
+    def test_the_flag_behind_the_command_is_refused(self):
+        done = self.typed("run", "--to", "@db", "--", "echo", "--sealed", code=2)
+        self.assertEqual(done.stdout, "")
+        self.assertIn("this would not be sealed", done.stderr)
 
     def test_the_command_and_output_of_a_run(self):
         for later in ([], ["--later", "7d"]):

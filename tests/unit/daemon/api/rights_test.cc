@@ -432,8 +432,7 @@ TEST_CASE("a key that a service maintains is not set behind its back", "[rights]
     AccountsFixture f;
     auto& person = f.as("root");
     const std::string by_hand = R"({"op":"set","key":"services","value":"x"})";
-    CHECK_THAT(person.ask(by_hand)["warnings"][0].get<std::string>(),
-               Catch::Contains("overwritten"));
+    CHECK(person.refusal(by_hand) == "reserved");
 
     const std::string hold = R"({"op":"set","key":"services","value":"{}","while_connected":true})";
     CHECK(f.as("ann").refusal(hold).empty());
