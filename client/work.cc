@@ -18,15 +18,28 @@ bool Work::begin_anew() {
 }
 
 std::string Work::join_request() {
+    // In the order of their arrival, by which the daemon tells which of them has started.
+    std::map<std::uint64_t, std::string> to_resume;
+    for (const auto& [id, job] : jobs_)
+        if (job.lease == Lease::to_resume) to_resume.emplace(job.number, id);
     std::vector<std::string> ids;
-    for (auto& [id, job] : jobs_) {
-        if (job.lease != Lease::to_resume || ids.size() == kIdsPerRequest) continue;
-        job.lease = Lease::resuming;
+    for (const auto& [number, id] : to_resume) {
+        if (ids.size() == kIdsPerRequest) break;
+        jobs_.at(id).lease = Lease::resuming;
         ids.push_back(id);
     }
     return request + R"(,"limit":)" + std::to_string(std::max(limit, 1U)) + R"(,"recall":true)" +
            (is_queue ? R"(,"blocking":true,"resume":)" + json_list_of(ids) : "");
 }
+
+// A program that asks for a job while it has one runs both at once, or has dropped the first.
+bool Work::note_asking() {
+    if (has_left || starts == "on_arrival" || (at_hand.empty() && limit <= 1)) return false;
+    const std::string_view shown = at_hand.empty() ? "one_by_one" : "on_arrival";
+    return std::exchange(starts, shown) != shown;
+}
+
+std::string Work::starts_request() const { return request + R"(,"starts":)" + json_of(starts); }
 
 bool Work::note_joined(std::string_view reply) {
     for (const std::string& id : texts_at(reply, "resumed"))

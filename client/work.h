@@ -25,11 +25,17 @@ public:
     std::uint32_t limit = 0;
     bool is_queue = false;
     bool has_left = false;
+    std::string at_hand;      // the job that the program has got last, until it answers for that
+    std::string_view starts;  // how the program takes jobs (API.md); empty: the daemon's default
 
     // A connection has ended. False: the worker has left, and has no reason to join again.
     bool begin_anew();
     // It names jobs that have yet to be resumed, as many as fit.
     std::string join_request();
+    // The program's loop asks for a job. Returns whether that has changed `starts`.
+    bool note_asking();
+    // It is a request of its own, since a daemon of 0.6.0 refuses it.
+    std::string starts_request() const;
     // Takes a yes. False: another such request has to follow.
     bool note_joined(std::string_view reply);
     // A success counts on any connection, and a release only for a job that was resumed.

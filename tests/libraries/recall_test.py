@@ -354,6 +354,7 @@ class Daemon(Table):
         worker.call("unsubscribe")
         with self.other.api() as second:
             second.call("subscribe", queue="work")
+            self.assertEqual(worker.next_event("job_recalled")[0]["id"], job)  # as its time is over
             self.assertEqual(second.next_event("message")[0]["id"], job)
             self.other.call("queue.cancel", queue="work", messages=[job])
         self.assertEqual(worker.next_event("job_recalled")[0]["id"], job)

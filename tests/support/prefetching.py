@@ -12,19 +12,19 @@ from support.installed import GO_CACHE
 LIBRARY = pathlib.Path(os.environ.get("HEARSAY_LIBRARY", BUILD / "client/libhearsay.so"))
 
 
-def command_of(language, folder, library=LIBRARY):
+def command_of(language, folder, library=LIBRARY, driver="prefetch"):
     """Builds the worker in that folder if need be. The command takes one more word: `queue` or `group`."""
-    program = f"{folder}/prefetch-{language}"
+    program = f"{folder}/{driver}-{language}"
     if language == "c":
-        subprocess.run(["gcc", "-o", program, f"-I{ROOT}/client", DRIVERS / "prefetch.c", library,
+        subprocess.run(["gcc", "-o", program, f"-I{ROOT}/client", DRIVERS / f"{driver}.c", library,
                         f"-Wl,-rpath,{library.parent}"], check=True)
     elif language == "go":
-        subprocess.run(["go", "build", "-buildvcs=false", "-o", program, "./prefetch"], cwd=DRIVERS / "go", check=True,
+        subprocess.run(["go", "build", "-buildvcs=false", "-o", program, f"./{driver}"], cwd=DRIVERS / "go", check=True,
                        env={**os.environ, "GOCACHE": GO_CACHE, "GOPATH": f"{folder}/go", "GOPROXY": "off"})
     elif language == "node":
-        return ["node", DRIVERS / "prefetch.js"]
+        return ["node", DRIVERS / f"{driver}.js"]
     else:
-        return [sys.executable, DRIVERS / "prefetch.py", language]
+        return [sys.executable, DRIVERS / f"{driver}.py", language]
     return [program]
 
 

@@ -141,6 +141,7 @@ class Jobs(_Runner, _Listener[Job]):
                 job._claim.postpone()
                 yield job
 
+        self._has_places = True
         self._pool = _Pool(lambda job: self._do(job, function, retry_delay), lambda: int(self._request["limit"]),
                            "hearsay.work")
         self._pool.run(postponed(), self.close)
@@ -167,6 +168,7 @@ class AsyncJobs(_Runner, _AsyncListener[Job]):
         seconds = _checked_retry_delay(retry_delay)
         running: set[asyncio.Task[None]] = set()
         is_ending = False
+        self._has_places = True
 
         async def attempt(job: Job) -> None:
             if not job._claim.start():

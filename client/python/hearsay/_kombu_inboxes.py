@@ -77,6 +77,7 @@ class _Share(_Inbox):
         self._recalled: collections.deque[str] = collections.deque()
         self._may_have_lost = False
         worker._on_change = self._note_change
+        worker._has_places = True
         threading.Thread(target=self._read, name="hearsay.kombu", daemon=True).start()
 
     def _read(self) -> None:

@@ -110,6 +110,8 @@ class _Worker(_Feed["Job"]):
         self._failure: Error | None = None  # what has ended it while the program was not reading
         self._on_change: Callable[[], None] = lambda: None  # it has lost the daemon, or has joined
         self._is_joined = self._is_leaving = False
+        self._has_places = False  # this library starts the jobs, up to the limit at once, and answers for each
+        self._starts = ""  # otherwise how the program's loop takes them (API.md); empty: the daemon's default
         self._looked_at = -math.inf  # for recalls
         self._may_repeat = False  # it has lost jobs while it was leaving
         super().__init__(request, self._jobs_in, path, ANSWER_TIMEOUT, True)
@@ -159,7 +161,20 @@ class _Worker(_Feed["Job"]):
                     self._write(line)
 
     def _line_for(self, number: int, request: dict[str, Any]) -> bytes:
-        return _line_of({**(self._request if request["op"] == "subscribe" else request), "id": number})
+        return _line_of({**(self._request if request["op"] == "subscribe" else {}), **request, "id": number})
+
+    def _note_asking(self) -> None:
+        """A loop that asks for a job while it has one runs both at once, or has dropped the first."""
+        has_job = len(self._unsettled) > len(self._waiting)
+        starts = "on_arrival" if has_job else "one_by_one"
+        if self._starts not in (starts, "on_arrival") and (has_job or self._request["limit"] > 1):
+            self._starts = starts
+            self._tell_starts()
+
+    def _tell_starts(self) -> None:
+        """It is a request of its own, since a daemon of 0.6.0 refuses it."""
+        if self._starts and not self._is_leaving:
+            self._send({"op": "subscribe", "starts": self._starts})
 
     def _write(self, line: bytes) -> None:
         if (connection := self._connection) is not None:
@@ -176,7 +191,7 @@ class _Worker(_Feed["Job"]):
         if self._is_queue and reply.get("error", {}).get("code") == "leaving":
             return  # the next daemon gets it
         request = self._unanswered.pop(reply["id"], None)
-        if request is None or reply["ok"] or request.get("message") in self._stopped:
+        if request is None or reply["ok"] or "starts" in request or request.get("message") in self._stopped:
             return
         _log.warning("a job of %s may be repeated: %s", self._title, _refusal_in(reply))
 
@@ -209,6 +224,7 @@ class _Worker(_Feed["Job"]):
         self._to_resume = list(dict.fromkeys([*(each["message"] for each in self._unanswered.values()), *self._claims]))
         self._unsettled = set(self._claims)
         super()._connect()
+        self._tell_starts()
         if self._is_leaving:
             self._send({"op": "unsubscribe"})
 
@@ -372,6 +388,8 @@ class _Worker(_Feed["Job"]):
             if self._is_leaving:
                 raise Closed("this worker has been drained")
             if self._is_joined and self._is_ours():  # until then, the jobs that wait may be another worker's
+                if not (wants_reply or self._has_places):
+                    self._note_asking()
                 if wants_reply:
                     taken.append(True)
                 elif self._waiting and self._take_oldest(taken):

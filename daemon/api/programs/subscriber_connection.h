@@ -21,6 +21,7 @@ struct SubscribeRequest : TypedRequest {
     Number limit = number("limit");
     Time timeout = time("timeout");
     Number attempts = number("attempts");
+    Text starts = text("starts");
     bool recall = flag("recall");
     List resume = list("resume");
     bool blocking = flag("blocking");

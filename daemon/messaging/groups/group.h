@@ -145,6 +145,9 @@ private:
     std::optional<Stop> last_stop_;  // until the first view after a restart
     Stop stop_ = Stop::crash;        // what save() says
     bool has_left_ = false;
+    // From a pause of this process until the view is agreed. The others may have taken over and
+    // done the jobs that they had granted to this host.
+    bool has_stale_grants_ = false;
     Instant served_at_{};
     std::optional<Instant> deadline_;
 

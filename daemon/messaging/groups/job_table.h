@@ -123,8 +123,15 @@ public:
     struct Queue : JobFilter {
         std::map<std::uint64_t, Job*> ready;
     };
-    // Why a held job waits again. All but the first two use up an attempt.
-    enum class Return : std::uint8_t { unstarted, interrupted, failed, timed_out, crashed };
+    // Why a held job waits again. Those from `failed` on use up an attempt.
+    enum class Return : std::uint8_t {
+        unstarted,
+        prefetched,  // it was behind another job in a worker that has hung or crashed
+        interrupted,
+        failed,
+        timed_out,
+        crashed,
+    };
 
     struct Lost {
         JobId id;

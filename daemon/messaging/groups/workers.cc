@@ -68,14 +68,27 @@ std::uint64_t Workers::attempts_of(const Worker& worker) const {
     return attempts_ != 0 ? attempts_ : worker.options.attempts;
 }
 
+bool Workers::Worker::is_hung() const {
+    return unanswered.size() >= (options.starts == JobStarts::one_by_one ? 1 : options.limit);
+}
+
+std::uint64_t Workers::Worker::last_started_turn() const {
+    std::uint64_t turn = UINT64_MAX;
+    if (options.starts != JobStarts::one_by_one) return turn;
+    for (const auto& [id, lease] : leases) turn = std::min(turn, lease.turn);
+    for (const auto& [id, lease] : unanswered) turn = std::min(turn, lease.turn);
+    return turn;
+}
+
 std::uint64_t Workers::room_of(const Worker& worker, Instant now) const {
-    if (is_paused_ || worker.queue.empty() || now < worker.rests_until ||
+    if (is_paused_ || worker.queue.empty() || now < worker.rests_until || worker.is_hung() ||
         (now < worker.alone_until && worker.has_risky_job()))
         return 0;
     const bool is_throttled = worker.streak.is_throttled();
     if (is_throttled && now < worker.streak.failed_at() + FailureStreak::kPause) return 0;
     const bool is_reserved = worker.reserved_for && now < worker.reserved_until;
-    const std::uint64_t limit = is_throttled || is_reserved ? 1 : worker.options.limit;
+    const std::uint64_t limit =
+        is_throttled || is_reserved ? 1 : worker.options.limit - worker.unanswered.size();
     return limit - std::min<std::uint64_t>(limit, worker.leases.size());
 }
 
@@ -163,6 +176,7 @@ void Workers::set(WorkerPort& port, const JobFilter& filter, const WorkerOptions
     Worker& worker = at(port);
     worker.filter = filter;
     worker.options = options;
+    if (options.starts == JobStarts::on_arrival) worker.unanswered.clear();
     enter_queue(worker);
     has_untold_pause_ = is_paused_;
 }
@@ -175,8 +189,9 @@ void Workers::drain(WorkerPort& port) {
 void Workers::remove(WorkerPort& port, Now now) {
     drain(port);
     Worker& worker = at(port);
-    for (const auto& [id, deadline] : worker.leases)
-        end_lease(worker, id, Return::crashed, now,
+    const std::uint64_t last_started = worker.last_started_turn();
+    for (const auto& [id, lease] : worker.leases)
+        end_lease(worker, id, lease.turn > last_started ? Return::prefetched : Return::crashed, now,
                   {.error = "its worker ended before it had confirmed it"});
     std::erase_if(workers_, [&](const Worker& one) { return one.port == &port; });
 }
@@ -185,7 +200,7 @@ void Workers::remove(WorkerPort& port, Now now) {
 void Workers::remove_all(Now now) {
     for (Worker& worker : workers_) {
         drain(*worker.port);
-        for (const auto& [id, deadline] : std::exchange(worker.leases, {})) {
+        for (const auto& [id, lease] : std::exchange(worker.leases, {})) {
             end_lease(worker, id, Return::interrupted, now);
             worker.overdue[id] = Instant::max();
         }
@@ -245,7 +260,7 @@ std::vector<SavedLease> Workers::leases_to_save(WallTime now) const {
     for (const auto& [id, lease] : parked_.absent()) leases.push_back(lease);
     for (const Worker& worker : workers_) {
         if (!worker.options.resumes) continue;
-        for (const auto& [id, deadline] : worker.leases)
+        for (const auto& [id, lease] : worker.leases)
             if (const Job* const job = jobs_.find(id); job != nullptr && job->lease &&
                                                        job->is_lease_saved &&
                                                        (is_own(*job) || job->state.is_untaken()))
@@ -259,6 +274,7 @@ std::vector<SavedLease> Workers::leases_to_save(WallTime now) const {
 bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
+    worker.unanswered.erase(id);
     const bool was_handed =
         worker.leases.erase(id) + worker.overdue.erase(id) > 0 ||
         (worker.filter.accepts && parked_.take(id, worker.options.user, worker.filter));
@@ -279,13 +295,15 @@ bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
 bool Workers::extend(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
     worker.rests_until = {};
-    const auto lease = worker.leases.find(id);
-    if (lease == worker.leases.end()) return false;
+    const auto found = worker.leases.find(id);
+    if (found == worker.leases.end()) return false;
+    Lease& lease = found->second;
     const Job* const job = jobs_.find(id);
     const bool has_more_time = job != nullptr && job->state.has_timed_out;
-    lease->second =
-        std::max(now.monotonic + worker.options.timeout, has_more_time ? lease->second : Instant{});
-    worker.first_deadline = std::min(worker.first_deadline, lease->second);
+    lease.deadline = std::max(now.monotonic + worker.options.timeout,
+                              has_more_time ? lease.deadline : Instant{});
+    lease.is_recalled = false;
+    worker.first_deadline = std::min(worker.first_deadline, lease.deadline);
     return true;
 }
 
@@ -293,8 +311,13 @@ bool Workers::release(WorkerPort& port, const JobId& id, const JobRelease& how, 
     Worker& worker = at(port);
     worker.rests_until = {};
     worker.overdue.erase(id);
+    worker.unanswered.erase(id);
     worker.cancelled.erase(id);
-    if (worker.leases.erase(id) == 0) return false;
+    const auto lease = worker.leases.extract(id);
+    if (lease.empty()) return false;
+    // The job has waited in the worker for all its time, so the next one would wait there too.
+    if (lease.mapped().is_recalled && !how.has_failed && has_rivals())
+        worker.rests_until = now.monotonic + worker.options.timeout;
     end_lease(worker, id, how.has_failed ? Return::failed : Return::unstarted, now, how);
     return true;
 }
@@ -319,11 +342,19 @@ OpenWork Workers::jobs_of(const WorkerPort& port) const {
     const auto worker = std::ranges::find(workers_, &port, &Worker::port);
     if (worker == workers_.end()) return {};
     OpenWork open;
-    for (const auto& [id, deadline] : worker->leases)
-        if (const Job* const job = jobs_.find(id); job != nullptr && job->leased_at)
-            open.add(*job->leased_at);
-    open.count = worker->leases.size();
+    for (const auto& [id, lease] : worker->leases) open.add(lease.since);
     return open;
+}
+
+Workers::Places Workers::places_of(const WorkerPort& port) const {
+    const auto worker = std::ranges::find(workers_, &port, &Worker::port);
+    if (worker == workers_.end()) return {};
+    Places places{.taken = jobs_of(port), .is_hung = worker->is_hung()};
+    for (const auto& [id, lease] : worker->unanswered) places.taken.add(lease.since);
+    const std::uint64_t last_started = worker->last_started_turn();
+    for (const auto& [id, lease] : worker->leases)
+        if (lease.turn > last_started) ++places.prefetched;
+    return places;
 }
 
 void Workers::note_end(Worker& worker, const JobId& id, const Job* job) {
@@ -350,7 +381,7 @@ void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
     job->state.is_orphaned = false;
     if (why >= Return::failed) return fail(worker, *job, why, how, now);
     const WorkerOptions& options = worker.options;
-    if (why == Return::unstarted || !options.resumes)
+    if (why != Return::interrupted || !options.resumes)
         return jobs_.hand_back(*job, why, now, how.delay.value_or(Duration{}));
     const Duration parked =
         options.is_blocking ? options.timeout : std::min(options.timeout, kParkedMax);
@@ -394,30 +425,44 @@ void Workers::end_overdue(Worker& worker, Now now) {
     if (!jobs_.is_durable() || worker.overdue.size() > worker.options.limit)
         std::erase_if(worker.overdue,
                       [&](const auto& late) { return jobs_.find(late.first) == nullptr; });
-    const auto overdue = std::erase_if(worker.leases, [&](const auto& lease) {
-        const auto& [id, deadline] = lease;
-        if (deadline > now.monotonic) {
-            worker.first_deadline = std::min(worker.first_deadline, deadline);
-            return false;
+    const WorkerOptions& options = worker.options;
+    const std::uint64_t last_started = worker.last_started_turn();
+    for (auto entry = worker.leases.begin(); entry != worker.leases.end();) {
+        const JobId id = entry->first;
+        Lease& lease = (entry++)->second;
+        // Only the worker knows whether the job has started, and so may lose an attempt.
+        if (lease.deadline <= now.monotonic && options.takes_recalls && !lease.is_recalled) {
+            recall(worker, id);
+            lease.is_recalled = true;
+            lease.deadline = now.monotonic + std::min(options.timeout, kRecallWait);
+        }
+        if (lease.deadline > now.monotonic) {
+            worker.first_deadline = std::min(worker.first_deadline, lease.deadline);
+            continue;
         }
         const Job* const job = jobs_.is_durable() ? jobs_.find(id) : nullptr;
-        worker.overdue[id] =
-            job == nullptr ? Instant::max()
-                           : now.monotonic + time_for(worker.options, job->state.attempts + 1);
-        end_lease(worker, id, Return::timed_out, now, {.error = "it was not confirmed in time"});
-        return true;
-    });
-    if (overdue > 0 && has_rivals()) worker.rests_until = now.monotonic + worker.options.timeout;
+        worker.overdue[id] = job == nullptr
+                                 ? Instant::max()
+                                 : now.monotonic + time_for(options, job->state.attempts + 1);
+        if (options.starts != JobStarts::on_arrival) worker.unanswered.emplace(id, lease);
+        if (has_rivals()) worker.rests_until = now.monotonic + options.timeout;
+        end_lease(worker, id, lease.turn > last_started ? Return::prefetched : Return::timed_out,
+                  now, {.error = "it was not confirmed in time"});
+        worker.leases.erase(id);
+    }
 }
 
 // ---- stops and recalls --------------------------------------------------------------------------
 
 std::vector<JobId> Workers::Worker::jobs_within(const JobRange& jobs) const {
     std::vector<JobId> found;
-    for (const auto* const held : {&leases, &overdue})
-        for (auto job = held->lower_bound(jobs.first);
-             job != held->end() && job->first < jobs.at(jobs.count); ++job)
+    const auto add_from = [&](const auto& held) {
+        for (auto job = held.lower_bound(jobs.first);
+             job != held.end() && job->first < jobs.at(jobs.count); ++job)
             found.push_back(job->first);
+    };
+    add_from(leases);
+    add_from(overdue);
     return found;
 }
 
@@ -451,9 +496,10 @@ void Workers::note_ended_elsewhere(const JobRange& jobs) {
 
 // A job that has timed out may still wait in its worker.
 void Workers::recall_all() {
-    for (Worker& worker : workers_)
-        for (const auto* const held : {&worker.leases, &worker.overdue})
-            for (const auto& [id, deadline] : *held) recall(worker, id);
+    for (Worker& worker : workers_) {
+        for (const auto& [id, lease] : worker.leases) recall(worker, id);
+        for (const auto& [id, until] : worker.overdue) recall(worker, id);
+    }
 }
 
 void Workers::recall(Worker& worker, const JobId& id) {
@@ -489,7 +535,7 @@ void Workers::tell_leases(Now now) {
     tell_leases_at_ = Instant::max();
     std::size_t count = 0;
     for (const Worker& worker : workers_)
-        for (const auto& [id, deadline] : worker.leases) {
+        for (const auto& [id, lease] : worker.leases) {
             Job* const job = jobs_.find(id);
             if (job == nullptr || job->is_lease_told) continue;
             tell_leases_at_ = now.monotonic + kLeaseToldAfter;
@@ -544,9 +590,9 @@ void Workers::begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now n
     jobs_.set_leased(job, true, now);
     job.leased_at = now.monotonic;
     job.began_cut_off = jobs_.is_cut_off;
-    worker.leases[job.id] = deadline;
-    worker.first_deadline = std::min(worker.first_deadline, deadline);
     worker.last_turn = ++turn_;
+    worker.leases[job.id] = {.since = now.monotonic, .deadline = deadline, .turn = turn_};
+    worker.first_deadline = std::min(worker.first_deadline, deadline);
     if (!jobs_.is_durable()) return;
     auto& last = worker.last_lease;
     if (!last || last->since_ms != now.wall.ms || last->attempt != attempt)
@@ -587,6 +633,12 @@ void Workers::hand_out(WallTime doubt_until, Now now) {
             lease(*worker, *job, job->state.is_repeat || is_in_doubt, now);
         }
     }
+}
+
+void Workers::void_grants(Now now) {
+    for (const JobId& id : jobs_.granted)
+        if (Job* const job = jobs_.find(id); job != nullptr && is_own(*job) && !job->is_leased)
+            jobs_.hand_back(*job, Return::unstarted, now);
 }
 
 Workers::Demand Workers::demand(const std::string& queue, Instant now) const {
@@ -658,8 +710,9 @@ bool Workers::has_cut_off_wait() const {
 }
 
 bool Workers::has_healthy() const {
-    return std::ranges::any_of(
-        workers_, [](const Worker& one) { return !one.queue.empty() && !one.streak.is_suspect(); });
+    return std::ranges::any_of(workers_, [](const Worker& one) {
+        return !one.queue.empty() && !one.streak.is_suspect() && !one.is_hung();
+    });
 }
 
 }  // namespace hearsay::host
