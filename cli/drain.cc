@@ -38,7 +38,8 @@ void drain_host(const Globals& globals, const DrainOptions& options) {
                                 : Clock::now() + duration_argument("--timeout", options.timeout);
     const std::string undo = "`" + config::hint::sudo() + "hearsay drain --undo`";
     Visit visit(globals);
-    visit.ask("drain");
+    // A warning may say that the drain is not on disk.
+    const bool is_lasting = !visit.ask("drain").contains("warnings");
     std::string told;
     for (Clock::time_point quiet_until;; std::this_thread::sleep_for(kDrainPollPause)) {
         const std::optional<api::Drain> drain = visit.ask<api::Status>().drain;
@@ -61,10 +62,8 @@ void drain_host(const Globals& globals, const DrainOptions& options) {
         advise("Waiting for " + (told = text) + "\n");
         quiet_until = Clock::now() + kDrainReportPause;
     }
-    std::printf(
-        "This host is drained, and may be switched off. Also after a restart it takes no "
-        "work until %s.\n",
-        undo.c_str());
+    std::printf("This host is drained, and may be switched off. %s takes no work until %s.\n",
+                is_lasting ? "Also after a restart it" : "It", undo.c_str());
 }
 
 }  // namespace

@@ -18,6 +18,7 @@
 #include "config/version.h"
 #include "crypto/keeping.h"
 #include "daemon/loop/memory_limit.h"
+#include "daemon/messaging/hosts/draining.h"
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/node/codec_plugins.h"
 #include "daemon/node/facts.h"
@@ -531,7 +532,10 @@ std::optional<Refusal> Node::set_tags(std::vector<config::Tag> tags,
     Parts& p = *parts_;
     if (p.leaving != Parts::Leaving::no) return refusals::kLeavingNetwork;
     if (config::size_of(tags) > config::kTagsSizeMax) return refusals::kTagsTooLarge;
-    if (persistent != p.persistent_tags && !p.state.save_tags(persistent))
+    // A full disk is a reason to drain a host, so it must not stand in the way.
+    if (has_draining_tag(persistent) != has_draining_tag(p.persistent_tags))
+        p.state.save_tags_when_possible(persistent);
+    else if (persistent != p.persistent_tags && !p.state.save_tags(persistent))
         return refusals::kCannotWriteState;
     p.persistent_tags = std::move(persistent);
     p.tags = std::move(tags);

@@ -107,6 +107,12 @@ bool stands_alone(std::string_view name) {
     return name == "members" || name == "decisions" || name == "values" || name == "hosts";
 }
 
+std::string lines_of(const std::vector<config::Tag>& tags) {
+    std::string text;
+    for (const config::Tag& tag : tags) text += tag.key + "=" + tag.value + "\n";
+    return text;
+}
+
 // Where nobody but a person can mend it, systemd must not try again and again: startup_error.h.
 StartProblem start_problem_of(int error) {
     switch (error) {
@@ -382,9 +388,11 @@ std::vector<config::Tag> StateFolder::tags() {
 }
 
 bool StateFolder::save_tags(const std::vector<config::Tag>& tags) {
-    std::string text;
-    for (const config::Tag& tag : tags) text += tag.key + "=" + tag.value + "\n";
-    return write_or_refuse("tags", bytes_of(text));
+    return write_or_refuse("tags", bytes_of(lines_of(tags)));
+}
+
+void StateFolder::save_tags_when_possible(const std::vector<config::Tag>& tags) {
+    write("tags", bytes_of(lines_of(tags)));
 }
 
 std::vector<config::HostPort> StateFolder::seeds() {

@@ -108,6 +108,8 @@ public:
 
     std::vector<config::Tag> tags();
     bool save_tags(const std::vector<config::Tag>& tags);
+    // For tags that come into force even if they cannot be written now.
+    void save_tags_when_possible(const std::vector<config::Tag>& tags);
 
     std::vector<config::HostPort> seeds();
     void save_seeds(const std::vector<config::HostPort>& seeds);
