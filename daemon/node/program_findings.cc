@@ -39,10 +39,13 @@ std::string program_text(const api::Client& client) {
 std::string trouble_text(const api::Client& client) {
     if (client.problem == "behind") return "has been behind for " + rounded(client.lag);
     if (client.problem == "stuck")
-        return "has every place taken and finishes nothing, while " +
-               std::to_string(client.waiting) +
+        return "finishes nothing, while " + std::to_string(client.waiting) +
                (client.kind == api::ClientKind::worker ? " jobs" : " requests") +
-               " wait; its oldest is open for " + rounded(client.lag);
+               " wait; its oldest is open for " + rounded(client.lag) +
+               (client.kind == api::ClientKind::worker && client.cause == "timeout"
+                    ? ". A job that has timed out keeps its place until the worker confirms or "
+                      "releases it"
+                    : "");
     if (client.problem == "absent")
         return client.dropped > 0
                    ? "has no program, and " + std::to_string(client.dropped) +

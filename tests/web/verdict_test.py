@@ -12,9 +12,11 @@ from support.console import VIEWS, Console, open_browser
 from support.crowd import Crowd
 from support.handlers import Handlers
 from support.harness import alive, key_of
+from support.jobs import publish
 from support.runs import RunCase
 from support.sharing import MIB, FileHost
 from support.waiting import eventually
+from support.years import Calendar
 
 
 class Verdict(Console, RunCase):
@@ -170,6 +172,25 @@ class Verdict(Console, RunCase):
             here.call("release", message=here.next_event("message")[0]["id"], failed=True)
             self.expect("warning", "--queue resize", "topics")
         self.assertNotIn("private", self.site.get("/state")[1])
+
+    def test_a_queue_or_group_that_waits_for_stuck_workers_is_not_working(self):
+        calendar = Calendar(self.folder)
+        a = calendar.follow(self.daemon("alpha")).start()
+        a.call("network.create", name="test")
+        a.call("queue.create", queue="limited", topics=["limited"], max_running=1)
+        a.call("queue.create", queue="alone", topics=["alone"])
+        for options in ({"queue": "limited"}, {"queue": "limited"}, {"queue": "alone", "limit": 1},
+                        {"group": "memory", "topics": ["memory"], "limit": 1}):
+            self.enterContext(a.api()).call("subscribe", timeout=600, **options)
+        for topic in ("limited", "alone", "memory"):
+            publish(a, range(3), topic=topic, lifetime=600)
+        eventually(lambda: sum(one["open"] for one in a.call("clients", local=True)["hosts"][0]["clients"]) == 3,
+                   "the jobs to start")
+        calendar.skip(hours=2 / 60)
+        self.open_link(a, self.web(a), "queues")
+        self.soon(lambda: "Queues that wait for stuck workers: alone, limited" in self.problems(), "the queues")
+        self.assertIn("Groups that wait for stuck workers: memory", self.problems())
+        self.assertEqual([row.split("|")[1] for row in self.rows("queues").values()], ["stuck", "stuck"])
 
     def test_a_queue_seen_from_a_host_that_has_no_part_in_it(self):
         a, b = self.network_of("alpha", "beta")

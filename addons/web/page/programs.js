@@ -26,6 +26,16 @@ function roleOf({ kind, queue, group, durable }) {
   return durable ? `durable ${kind} ${durable}` : kind;
 }
 
+/**
+ * Whether a queue or group stands still: all its workers are stuck, or all that have a job while the others get none.
+ * @type {(state: State, noun: "queue" | "group", name: string, workers: number) => boolean}
+ */
+export function standsStill(state, noun, name, workers) {
+  const all = state.programs.programs.filter((program) => program[noun] === name && !program.ended);
+  return all.length >= workers && all.some((program) => program.problem === "stuck") &&
+    all.every((program) => program.problem === "stuck" || program.open === 0);
+}
+
 /** @type {Listing<Program>} */
 export const programs = {
   id: "programs", view: "programs", title: "Programs by topic",

@@ -58,17 +58,6 @@ void cut_to_limits(api::HostClients& host) {
     host.clients.resize(count);
 }
 
-// The jobs of a paused queue wait for an operator, and not for a worker.
-std::map<GroupName, std::uint64_t> backlogs_of(Messaging& messaging) {
-    std::map<GroupName, std::uint64_t> backlogs;
-    for (const api::Queue& queue : messaging.queues().list().queues)
-        if (queue.counts && !queue.is_paused && queue.counts->waiting > queue.running)
-            backlogs[{queue.name, true}] = queue.counts->waiting - queue.running;
-    for (const api::Group& group : messaging.groups().list(true))
-        backlogs[{group.name}] = group.waiting.value_or(0);
-    return backlogs;
-}
-
 api::Client listing_of(const AbsentReader& reader) {
     api::Client listed;
     listed.kind = ClientKind::subscriber;
@@ -151,10 +140,27 @@ std::optional<api::Client> ProgramTable::identify(SubscriberConnection& client,
     return listed;
 }
 
+// The jobs of a paused queue or a blocked key wait for an operator, and not for a worker.
+std::map<GroupName, ProgramTable::Backlog> ProgramTable::find_backlogs() const {
+    std::map<GroupName, Backlog> backlogs;
+    for (const api::Queue& queue : messaging_.queues().list().queues) {
+        if (!queue.counts || queue.is_paused || queue.counts->waiting <= queue.running) continue;
+        const bool is_at_limit = queue.max_running > 0 && queue.running >= queue.max_running;
+        backlogs[{queue.name, true}] = {queue.counts->waiting - queue.running,
+                                        is_at_limit || (queue.is_keyed && !queue.counts->blocked)};
+    }
+    for (const api::Group& group : messaging_.groups().list(true))
+        backlogs[{group.name}] = {group.waiting.value_or(0)};
+    return backlogs;
+}
+
 std::uint64_t ProgramTable::count_held_up(const SocketProgram& program, ClientKind kind,
                                           const OpenWork& open, Backlogs& backlogs) const {
     const WorkRecord* const record = program.find_record(kind);
-    const Duration usual = record == nullptr ? Duration{} : record->latency().value_or(Duration{});
+    const Workers::Places places = messaging_.workers().places_of(program);
+    // The latency of a hung worker includes the attempts that have timed out.
+    const bool has_usual = record != nullptr && !places.is_hung;
+    const Duration usual = has_usual ? record->latency().value_or(Duration{}) : Duration{};
     const Instant long_ago = now_().monotonic - std::max(kBehindAfter, kStuckLatencies * usual);
     if (kind == ClientKind::subscriber || !open.since || *open.since > long_ago) return 0;
     if (kind == ClientKind::responder) {
@@ -163,9 +169,11 @@ std::uint64_t ProgramTable::count_held_up(const SocketProgram& program, ClientKi
         return since && *since <= long_ago ? waiting : 0;
     }
     const WorkerConnection& worker = *messaging_.workers().worker_of(program);
-    if (open.count < worker.options.limit || open.newest > long_ago) return 0;
-    if (!backlogs) backlogs = backlogs_of(messaging_);
-    return (*backlogs)[worker.group()];
+    if (open.newest > long_ago) return 0;
+    if (!backlogs) backlogs = find_backlogs();
+    const Backlog& backlog = (*backlogs)[worker.group()];
+    const bool is_full = places.is_hung || open.count >= worker.options.limit;
+    return places.prefetched + (is_full || backlog.waits_for_running ? backlog.jobs : 0);
 }
 
 void ProgramTable::note_end(SubscriberConnection& client) {
@@ -229,7 +237,7 @@ api::HostClients ProgramTable::list(const Query& query) {
             OpenWork open{.since = program.reading().behind_since};
             if (kind == ClientKind::responder)
                 open = requests.contains(&program) ? requests.at(&program) : OpenWork{};
-            if (kind == ClientKind::worker) open = messaging_.workers().jobs_of(program);
+            if (kind == ClientKind::worker) open = messaging_.workers().places_of(program).taken;
             const Duration lag = now - open.since.value_or(now);
             std::string_view problem =
                 record == nullptr ? "" : record->problem(now - kTroubleShownFor);

@@ -23,7 +23,7 @@ public:
     static constexpr Duration kEndedCountsFor = RecentOutcomes::kEndedCountFor;
     // The usual lifetime of a message.
     static constexpr Duration kBehindAfter = std::chrono::minutes(1);
-    // A program is stuck if work waits, and its places have been taken by the same tasks for
+    // A program is stuck if work waits behind its tasks, and it has had the same ones for
     // kBehindAfter and for so many times its usual latency. The factor is a guess.
     static constexpr int kStuckLatencies = 4;
 
@@ -60,8 +60,13 @@ private:
     static void look_at(SubscriberConnection& client, Instant now);
     // Without its counts. nullopt: it has no such role.
     std::optional<api::Client> identify(SubscriberConnection& client, api::ClientKind kind) const;
-    // The jobs that no worker has, by group and queue. It is filled when it is first needed.
-    using Backlogs = std::optional<std::map<GroupName, std::uint64_t>>;
+    struct Backlog {
+        std::uint64_t jobs = 0;          // that no worker has
+        bool waits_for_running = false;  // for its limit or their keys, whatever room workers have
+    };
+    // By group and queue. It is filled when it is first needed.
+    using Backlogs = std::optional<std::map<GroupName, Backlog>>;
+    std::map<GroupName, Backlog> find_backlogs() const;
     // Returns how many requests or jobs wait for the program, if it is stuck, and otherwise 0.
     std::uint64_t count_held_up(const SocketProgram& program, api::ClientKind kind,
                                 const OpenWork& open, Backlogs& backlogs) const;

@@ -67,6 +67,27 @@ class Stalled(JobsCase):
         responder.call("reply", b"", question=question)
         eventually(lambda: not stalled(a), "the findings to end")
 
+    def test_a_worker_is_stuck_whatever_keeps_the_jobs_behind_its_own(self):
+        a, = self.network_of("a")
+        cases = {"limited": ({"max_running": 2}, {}, 8), "keyed": ({"keyed": True}, {}, 9),
+                 "late": ({}, {"limit": 1, "timeout": 0.2, "attempts": 1}, 9),
+                 "serial": ({}, {"starts": "one_by_one"}, 9), "roomy": ({"max_running": 11}, {}, None)}
+        for name, (settings, options, _) in cases.items():
+            a.call("queue.create", queue=name, topics=[name], **settings)
+            self.enterContext(a.api()).call("subscribe", queue=name, **{"timeout": 600, **options})
+            publish(a, range(10), topic=name, **({"job_key": "k"} if name == "keyed" else {}))
+
+        def workers(key):
+            return {one["queue"]: one.get(key) for one in a.call("clients", local=True)["hosts"][0]["clients"]}
+
+        eventually(lambda: workers("open") == {"limited": 2, "keyed": 1, "late": 1, "serial": 10, "roomy": 10}
+                   and workers("failed")["late"], "the jobs to start")
+        self.assertEqual(stalled(a), [])
+        self.calendar.skip(hours=2 / 60)
+        eventually(lambda: workers("waiting") == {name: case[2] for name, case in cases.items()}, "the verdicts")
+        self.assertEqual(workers("problem"), {name: case[2] and "stuck" for name, case in cases.items()})
+        self.assertRegex("\n".join(stalled(a)), "queue late .* keeps its place until the worker confirms or releases")
+
     def test_a_durable_subscription_without_its_program(self):
         self.keeps_ports = True
         a, b = self.network_of("a", "b")
