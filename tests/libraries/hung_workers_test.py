@@ -12,6 +12,7 @@ import tempfile
 import time
 
 from support import machine
+from support.api import Refused
 from support.celery_case import kill
 from support.jobs import JobsCase, queue_on
 from support.prefetching import command_of, start_worker
@@ -97,13 +98,12 @@ class InQueue(Jobs):
 
     def check_early_confirmation(self):
         """The daemon cannot know that this handler still has its place."""
-        failed = self.counts()[2]
         self.publish("hang.early", "5")
         self.await_starts("hang", "4", "hang.early")
         time.sleep(TIMEOUT)
         (self.gates / "hang.early").touch()
         self.await_starts("hang", "4", "hang.early", "5")
-        self.await_counts(0, 0, failed)
+        self.assertEqual(self.host.log.count("was given up"), 1, "only the job that hung")
 
     def check_dropped_jobs(self):
         """They take all its places."""
@@ -170,11 +170,11 @@ class InQueue(Jobs):
             self.publish("hang", "1", "2", "3")
             job = worker.next_event("message")[0]["id"]
             self.check_hung_job()
-            self.assert_refused("no_such_message", worker, "release", message=job)
+            self.assertRaisesRegex(Refused, "no_such_message", worker.call, "release", message=job)
             self.publish("4")
             self.assertEqual(worker.next_event("message")[1].decode(), str(self.gates / "4"))
-            self.assert_refused("bad_request", worker, "subscribe", topics=["jobs/*"], starts="later",
-                                **{self.kind: "work"})
+            with self.assertRaisesRegex(Refused, "one_by_one"):
+                worker.call("subscribe", topics=["jobs/*"], starts="later", **{self.kind: "work"})
 
 
 class InGroup(InQueue):

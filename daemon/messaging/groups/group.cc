@@ -77,12 +77,14 @@ void Group::serve(Now now, bool awaits_farewells) {
         // Until the others have spoken, a job that seems to have expired may have been done.
         const bool is_informed = view_.is_agreed() && !awaits_farewells;
         if (is_informed) jobs_.handle_timeout(now);
+        if (has_stale_grants_) workers_.void_grants(now);
+        if (view_.is_agreed()) has_stale_grants_ = false;
         if (view_.may_grant()) free_orphans(now);
         // Under a limit the coordinator's own claims take turns with those of the others.
         if (view_.may_grant()) answer_claims(limits_.turn_of(view_.self()).last, now);
         doubt_until_ = std::max(doubt_until_, jobs_.take_doubt(now.wall));
         workers_.hand_out(doubt_until_, now);
-        if (!awaits_farewells) claim_jobs(now);
+        if (!awaits_farewells && !has_stale_grants_) claim_jobs(now);
         if (view_.may_grant()) answer_claims(UINT64_MAX, now);
         if (view_.may_grant()) wake_at(limits_.next_grant(now.monotonic));
         tell(now);
@@ -101,6 +103,7 @@ bool Group::follow_view(Now now) {
     const bool was_paused = view_.members().size() > 1 && unserved > kPausedAfter;
     if (was_paused) {
         view_.note_loss(nullptr);
+        has_stale_grants_ = true;
         doubt_until_ = now.wall;
         unanswered_since_.reset();
     }

@@ -28,6 +28,7 @@ void WorkerConnections::add(const WorkRequest& request, Program& client, LocalMe
     if (request.topics.empty()) worker.takes_all = worker.topics.add("*");
     WorkerOptions& options = worker.options;
     options.limit = request.limit.value_or(options.limit);
+    options.starts = request.starts.value_or(options.starts);
     options.timeout = request.timeout.value_or(options.timeout);
     options.attempts = request.attempts.value_or(options.attempts);
     if (request.on_recall) worker.on_recall = request.on_recall;
@@ -137,6 +138,12 @@ OpenWork WorkerConnections::jobs_of(const Program& client) const {
     const WorkerConnection* const worker = worker_of(client);
     if (worker == nullptr || worker->member == nullptr) return {};
     return worker->member->group().workers().jobs_of(*worker);
+}
+
+Workers::Places WorkerConnections::places_of(const Program& client) const {
+    const WorkerConnection* const worker = worker_of(client);
+    if (worker == nullptr || worker->member == nullptr) return {};
+    return worker->member->group().workers().places_of(*worker);
 }
 
 std::map<GroupName, OpenWork> WorkerConnections::jobs_by_group() const {

@@ -24,6 +24,8 @@ struct WorkRequest {
     std::optional<Duration> cut_off_wait{};
     std::string worker_name{};
     std::function<void(const JobId&)> on_cancel{};
+
+    std::optional<JobStarts> starts{};
 };
 
 // The connections that work in this host's groups and queues, and what they say about their jobs.
@@ -70,6 +72,7 @@ public:
     const WorkerConnection* worker_of(const Program& client) const;
     std::vector<const WorkerConnection*> in(const LocalMember& member) const;
     OpenWork jobs_of(const Program& client) const;
+    Workers::Places places_of(const Program& client) const;
     // The jobs that the workers of each group and queue have.
     std::map<GroupName, OpenWork> jobs_by_group() const;
     // Whether a worker of this host holds jobs, and has not asked for recalls.

@@ -6,6 +6,14 @@
 
 namespace hearsay::host {
 
+// When a worker starts the jobs that it is handed. Workers do not report each start, so this tells
+// which jobs may have started, and whether a worker with a job that has timed out can start more.
+enum class JobStarts : std::uint8_t {
+    in_places,   // up to its limit at once
+    one_by_one,  // each when it has answered for all earlier ones
+    on_arrival,  // at once, however many it has not answered for
+};
+
 struct WorkerOptions {
     std::uint64_t limit = 64;                     // of jobs that it has not confirmed
     Duration timeout = std::chrono::seconds(30);  // to confirm one
@@ -19,6 +27,8 @@ struct WorkerOptions {
     Duration cut_off_wait{};  // for which it leaves the backlog alone if this host is cut off
     std::uint32_t user = 0;
     std::string name{};  // for listings
+
+    JobStarts starts = JobStarts::in_places;
 };
 
 // How a worker gives a job back.
@@ -61,6 +71,8 @@ public:
     // A stop parks a job for its worker's timeout, but no longer than this or its grace, as the
     // host may not return. A blocking worker needs all of its timeout.
     static constexpr Duration kParkedMax = std::chrono::minutes(1);
+    // A job whose time is over is recalled first, and its worker has so long to hand it back.
+    static constexpr Duration kRecallWait = std::chrono::seconds(1);
     // A job that may crash workers has one to itself for so long. A guess at when most crashes
     // come.
     static constexpr Duration kAloneFor = std::chrono::seconds(2);
@@ -129,6 +141,8 @@ public:
     // Hands the granted jobs to the least busy workers, and gives back those that none can take.
     // Jobs that were created until `doubt_until` may have been started elsewhere.
     void hand_out(WallTime doubt_until, Now now);
+    // Gives back the granted jobs that no worker has yet, which costs them no attempt.
+    void void_grants(Now now);
     Demand demand(const std::string& queue, Instant now) const;
     enum class Fit : std::uint8_t { no, yes, alone, alone_when_idle };
     // Whether a worker of that queue would take this job now. One that may have made its workers
@@ -139,6 +153,12 @@ public:
     std::optional<Instant> next_deadline(Instant now) const;
     bool holds_jobs(WorkerPort& port) { return !at(port).leases.empty(); }
     OpenWork jobs_of(const WorkerPort& port) const;
+    struct Places {
+        OpenWork taken;                // by its jobs, also by those that have timed out
+        std::uint64_t prefetched = 0;  // its jobs that are known to wait behind another
+        bool is_hung = false;          // jobs that have timed out keep it from starting any other
+    };
+    Places places_of(const WorkerPort& port) const;
     // Those that take new jobs.
     std::size_t count() const;
     // The workers that take new jobs, and hand them back when they are recalled.
@@ -159,6 +179,12 @@ public:
     }
 
 private:
+    struct Lease {
+        Instant since{};
+        Instant deadline{};
+        std::uint64_t turn = 0;    // rises in the order in which jobs are handed out
+        bool is_recalled = false;  // as its time is over
+    };
     struct Worker {
         WorkerPort* port = nullptr;
         std::string queue;  // empty: it is draining
@@ -169,7 +195,9 @@ private:
         // Jobs that it has let time out. It may still be doing them, so it does not get them again
         // unless it releases them, or until that time: in a queue nothing else would end them.
         std::map<JobId, Instant> overdue;
-        std::map<JobId, Instant> leases;          // with their deadlines
+        std::map<JobId, Lease> leases;
+        // Leases that have timed out. Each keeps its place until the worker answers for that job.
+        std::multimap<JobId, Lease> unanswered;
         Instant first_deadline = Instant::max();  // none is before
         // One that has let a job time out may hang, and would use up the attempts of its next ones.
         // While the group has other workers it gets none for another timeout, unless it answers.
@@ -187,6 +215,9 @@ private:
         std::set<JobId> to_recall;  // its jobs that have ended elsewhere since the last turn
 
         bool has_risky_job() const { return alone && leases.contains(*alone); }
+        bool is_hung() const;
+        // The jobs with a later turn are known to wait behind another.
+        std::uint64_t last_started_turn() const;
         // Its leased and overdue jobs within that range.
         std::vector<JobId> jobs_within(const JobRange& jobs) const;
     };
