@@ -37,21 +37,6 @@ constexpr const char* kSomeFailures = R"((
         jobs_by_due WHERE place IS NULL ORDER BY due LIMIT ?)
 ) WHERE place IS NULL AND error IS NOT NULL)";
 
-constexpr auto kKeyKeptForMs =
-    static_cast<std::uint64_t>(JobStore::kKeyKeptFor / std::chrono::milliseconds(1));
-
-// Keys go by the times at which their jobs were published, so all hosts decide alike, whenever they
-// hear of them and whatever their clocks say.
-bool are_twins(std::uint64_t one_ms, std::uint64_t other_ms) {
-    return std::max(one_ms, other_ms) - std::min(one_ms, other_ms) < kKeyKeptForMs;
-}
-
-// The state in which an undecided job is once it has been chosen.
-JobState as_chosen(JobState state) {
-    state.version = 1;
-    return state;
-}
-
 std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
     return number == 0 ? std::nullopt : std::optional(number);
 }
@@ -115,8 +100,8 @@ void SqliteJobStore::open() {
     database_.run(
         "SELECT created, revision, last_batch, last_place, waiting, delayed, failed, bytes, done, "
         "done_floor, keys_floor, open_bytes, checked FROM totals");  // their names are intact
-    may_have_twins_ = has_keyed_jobs();
-    if (may_have_twins_) last_undecided_ = totals_.last_batch;
+    twins_.open();
+    if (twins_.may_exist()) last_undecided_ = totals_.last_batch;
 }
 
 std::uint64_t SqliteJobStore::Totals::checksum() const {
@@ -212,8 +197,8 @@ bool SqliteJobStore::carry_over(const QueueFile& file) {
                               {.version = job.state.version + 1, .due_ms = kNever}, &doubt);
             }
         }
-        database_.run_script("DELETE FROM done; DELETE FROM keys");
-        key_hashes_.reset();
+        database_.run("DELETE FROM done");
+        used_ids_.clear();
         totals_.done = 0;
     });
     return true;
@@ -273,94 +258,18 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
     return Added::is_new;
 }
 
-bool SqliteJobStore::has_keyed_jobs() {
-    return database_.number("SELECT 1 FROM jobs WHERE key IS NOT NULL LIMIT 1").has_value();
-}
-
-bool SqliteJobStore::is_kept_back(bool has_key, std::uint64_t version) const {
-    return has_key && version == 0 &&
-           (twin_role_ == TwinRole::follower || twin_role_ == TwinRole::arbiter);
-}
-
-// Any of them may be chosen, and no later job of its key may pass it meanwhile.
-bool SqliteJobStore::keeps_undecided_twins() const {
-    return twin_role_ == TwinRole::follower && lines_.exist();
-}
-
-void SqliteJobStore::set_twin_role(TwinRole role) {
-    if (std::exchange(twin_role_, role) == role || role == TwinRole::abstaining || !may_have_twins_)
-        return;
-    may_have_twins_ = keeps_undecided_twins();
-    std::vector<crypto::Uid> keys;
-    for (SqliteRows row = database_.query("SELECT key FROM jobs WHERE key IS NOT NULL GROUP BY key "
-                                          "HAVING count(*) > 1 AND (max(version) > 0 OR NOT ?)",
-                                          keeps_undecided_twins());
-         row.next();)
-        keys.push_back(row.fixed<crypto::Uid>(0));
-    for (const crypto::Uid& key : keys) drop_twins(key, 1);
-}
-
-std::vector<std::pair<BatchRow, std::uint32_t>> SqliteJobStore::twins_of(const crypto::Uid& key) {
-    std::vector<std::pair<Batch, std::uint32_t>> twins;
-    for (SqliteRows job = database_.query(
-             "SELECT idx, batches.* FROM jobs JOIN batches ON number = batch WHERE key = ? "
-             "ORDER BY version = 0, created, stream, seq, idx",
-             key.view());
-         job.next();)
-        twins.emplace_back(tables_.batch_in(job, 1), static_cast<std::uint32_t>(job.number(0)));
-    for (const auto& [batch, index] : twins) tables_.check_key(batch, index, key);
-    return twins;
-}
-
-void SqliteJobStore::drop_twins(const crypto::Uid& key, std::size_t kept) {
-    for (std::size_t seen = 0; const auto& [batch, index] : twins_of(key))
-        if (++seen > kept) erase(batch, index, index, Erasure::dropped);
-}
-
 void SqliteJobStore::drop_twin(const JobId& id) {
     if (const auto batch = tables_.find(id.uid))
         erase(*batch, id.index, id.index, Erasure::dropped);
 }
 
-// Of two open jobs with one key each host keeps the chosen one, or else the older, unless workers
-// may have the other. The loser does not count as done, or two hosts that chose differently would
-// delete both.
 bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
     if (const auto used_ms = key_used_at(*job.key);
         used_ms && are_twins(*used_ms, batch.created_ms)) {
         note_done(batch.head, job.index, job.index);
         return true;
     }
-    {
-        SqliteRows twin = database_.query(
-            "SELECT idx, place, created, version, batches.* FROM jobs LEFT JOIN batches "
-            "ON number = batch WHERE key = ?",
-            job.key->view());
-        if (!twin.next()) return false;
-        if (twin_role_ == TwinRole::abstaining ||
-            (keeps_undecided_twins() && job.state.version == 0 && twin.number(3) == 0)) {
-            may_have_twins_ = true;
-            return false;
-        }
-        const bool is_offered =
-            twin.number(1) > 0 && twin.number(1) <= read_to_ && !is_kept_back(true, twin.number(3));
-        const Batch twins = tables_.batch_in(twin, 4);
-        const auto rank_of = [](std::uint64_t version, std::uint64_t ms, const BatchHead& head) {
-            return std::tuple(version == 0, ms, head.stream, head.seq);
-        };
-        if (is_offered || rank_of(twin.number(3), twin.number(2), twins.head) <=
-                              rank_of(job.state.version, batch.created_ms, batch.head))
-            return true;
-    }
-    drop_twins(*job.key, 0);
-    return false;
-}
-
-std::optional<JobId> SqliteJobStore::job_with_key(const crypto::Uid& key) {
-    SqliteRows open = database_.query(
-        "SELECT uid, idx FROM jobs CROSS JOIN batches ON number = batch WHERE key = ?", key.view());
-    if (!open.next()) return std::nullopt;
-    return JobId{open.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(open.number(1))};
+    return !twins_.admit(batch, job, read_to_);
 }
 
 bool SqliteJobStore::is_twin(const JobBatch& batch, const StoredJob& job) {
@@ -371,35 +280,14 @@ bool SqliteJobStore::is_twin(const JobBatch& batch, const StoredJob& job) {
 }
 
 JobStore::Chosen SqliteJobStore::choose(const UndecidedJobs& jobs) {
-    Chosen chosen{(jobs.last_batch + 1) << kJobIndexBits};
-    std::vector<std::tuple<Batch, std::uint32_t, JobState>> found;
-    std::size_t rows = 0;
-    for (SqliteRows job = database_.query(
-             "SELECT batch, idx, key, created, version, attempts, flags, due, batches.* FROM jobs "
-             "CROSS JOIN batches ON number = batch WHERE (batch, idx) >= (?, ?) AND batch <= ? "
-             "ORDER BY batch, idx",
-             jobs.from >> kJobIndexBits, jobs.from & kIndexMask, jobs.last_batch);
-         job.next();) {
-        if (++rows > kRowsPerStep) {
-            chosen.next = job.number(0) << kJobIndexBits | job.number(1);
-            break;
-        }
-        if (!job.is_null(2) && job.number(3) >= jobs.since_ms && job.number(4) == 0)
-            found.emplace_back(tables_.batch_in(job, 8), static_cast<std::uint32_t>(job.number(1)),
-                               tables_.state_of(job.number(0), job.number(1), job, 4));
-    }
-    for (const auto& [batch, index, state] : found) {
-        set_state(batch, index, as_chosen(state), nullptr);
-        chosen.first_batch = chosen.first_batch.value_or(batch.number);
+    const JobTwins::Undecided found = twins_.find_undecided(jobs, kRowsPerStep);
+    Chosen chosen{found.next};
+    for (const auto& [job, state] : found.jobs) {
+        set_state(job.batch, job.index, as_chosen(state), nullptr);
+        chosen.first_batch = chosen.first_batch.value_or(job.batch.number);
         last_choice_ = totals_.revision;
     }
     return chosen;
-}
-
-bool SqliteJobStore::has_undecided_after(std::uint64_t batch) {
-    return database_
-        .query("SELECT 1 FROM jobs WHERE batch > ? AND key IS NOT NULL AND version = 0", batch)
-        .next();
 }
 
 std::uint64_t SqliteJobStore::new_place(bool may_follow) {
@@ -408,7 +296,7 @@ std::uint64_t SqliteJobStore::new_place(bool may_follow) {
 
 void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job) {
     const bool is_undecided = job.key && job.state.version == 0;
-    const bool chooses = is_undecided && twin_role_ == TwinRole::arbiter;
+    const bool chooses = is_undecided && twins_.is_arbiter();
     const JobState state = chooses ? as_chosen(job.state) : job.state;
     const bool is_due = state.due_ms <= now_ms_;
     const bool has_failure = !job.failure.error.empty();
@@ -475,10 +363,10 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
     }
     for (const crypto::Uid& key : keys) {
         if (why == Erasure::confirmed) {
-            use_key(key, batch.created_ms);
+            use_key({key, batch.created_ms});
             continue;
         }
-        if (may_have_twins_) drop_twins(key, 0);
+        if (twins_.may_exist()) twins_.drop(key, 0);
         last_choice_ = totals_.revision + 1;  // at which finish() notes the job as done
     }
     return count;
@@ -538,9 +426,9 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
         has_place = !job.is_null(0);
         place = job.number(0);
         before = tables_.state_of(batch.number, index, job, 1);
-        was_kept_back = is_kept_back(!job.is_null(5), before.version);
+        was_kept_back = twins_.is_kept_back(!job.is_null(5), before.version);
         has_lifetime = !job.is_null(6);
-        if (was_kept_back && may_have_twins_) undecided = job.fixed<crypto::Uid>(5);
+        if (was_kept_back && twins_.may_exist()) undecided = job.fixed<crypto::Uid>(5);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
     const bool is_passed = has_place && place <= read_to_;
@@ -561,7 +449,7 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
         state.flags(), state.due_ms, state.is_retried, has_place);
     if (line) lines_.follow_state(batch.number, index, *line, state, has_lifetime);
     if (failure != nullptr && !failure->error.empty()) note_failure({batch.uid, index}, *failure);
-    if (undecided) drop_twins(*undecided, 1);
+    if (undecided) twins_.drop(*undecided, 1);
 }
 
 void SqliteJobStore::note_failure(const JobId& id, const JobFailure& failure) {
@@ -635,36 +523,11 @@ bool SqliteJobStore::is_complete(const Batch& batch) {
     return is_done_below(batch.head.count);
 }
 
-std::optional<std::uint64_t> SqliteJobStore::key_used_at(const crypto::Uid& key) {
-    SqliteRows row = database_.query("SELECT at, revision FROM keys WHERE key = ?", key.view());
-    if (!row.next()) return std::nullopt;
-    tables_.check(JobChanges::UsedKey{key, row.number(0)}, row.number(1));
-    return row.number(0);
-}
-
 // Another host may have done a twin of the job that is open here.
-void SqliteJobStore::use_key(const crypto::Uid& key, std::uint64_t at_ms) {
-    if (key_used_at(key) >= at_ms) return;
-    database_.run("INSERT OR REPLACE INTO keys VALUES (?, ?, ?)", key.view(), at_ms,
-                  ++totals_.revision);
-    for (const auto& [batch, index] : twins_of(key))
-        if (are_twins(at_ms, batch.created_ms)) finish(batch, index, index, Erasure::finished);
-}
-
-// After a restart holders send each other all their keys, and hand out no job meanwhile. One scan
-// of the table then replaces a search for each key, on both sides.
-bool SqliteJobStore::was_in_table(const JobChanges::UsedKey& used, const JobChanges& page) {
-    const auto hash_of = [](const crypto::Uid& key, std::uint64_t at_ms) {
-        return checksum_of(key.view()) + at_ms;
-    };
-    if (!key_hashes_ && !page.is_last) {
-        key_hashes_.emplace();
-        for (SqliteRows row = database_.query("SELECT key, at FROM keys ORDER BY key"); row.next();)
-            key_hashes_->push_back(hash_of(row.fixed<crypto::Uid>(0), row.number(1)));
-        std::sort(key_hashes_->begin(), key_hashes_->end());
-    }
-    return key_hashes_ && std::binary_search(key_hashes_->begin(), key_hashes_->end(),
-                                             hash_of(used.key, used.at_ms));
+void SqliteJobStore::use_key(const JobChanges::UsedKey& used) {
+    if (!used_ids_.add(used)) return;
+    for (const auto& [batch, index] : twins_.all_with(used.key))
+        if (are_twins(used.at_ms, batch.created_ms)) finish(batch, index, index, Erasure::finished);
 }
 
 JobChanges SqliteJobStore::changes(std::uint64_t after) {
@@ -680,13 +543,7 @@ JobChanges SqliteJobStore::changes(std::uint64_t after) {
                                           after, found.end);
          row.next();)
         found.done.push_back(tables_.range_in(row));
-    for (SqliteRows row = database_.query("SELECT * FROM keys WHERE revision > ? AND revision <= ?",
-                                          after, found.end);
-         row.next();) {
-        found.keys.push_back({row.fixed<crypto::Uid>(0), row.number(1)});
-        if (!was_in_table(found.keys.back(), found))
-            tables_.check(found.keys.back(), row.number(2));
-    }
+    used_ids_.read(after, found.end, found);
     for (SqliteRows row = database_.query(
              "SELECT uid, idx, version, attempts, flags, due, host, error, batch FROM jobs "
              "CROSS JOIN batches ON number = batch WHERE revision > ? AND revision <= ?",
@@ -726,9 +583,8 @@ void SqliteJobStore::merge_done(const JobChanges::Done& done) {
 
 void SqliteJobStore::merge(const JobChanges& changes) {
     for (const JobChanges::Done& done : changes.done) merge_done(done);
-    for (const auto& [key, at_ms] : changes.keys)
-        if (at_ms > totals_.keys_floor_ms && !was_in_table({key, at_ms}, changes))
-            use_key(key, at_ms);
+    for (const JobChanges::UsedKey& used : changes.keys)
+        if (used_ids_.may_lack(used, changes)) use_key(used);
     for (const auto& [id, state, failure] : changes.states)
         if (const auto batch = tables_.find(id.uid)) set_state(*batch, id.index, state, &failure);
 }
@@ -740,11 +596,7 @@ void SqliteJobStore::forget_oldest() {
     if (const auto floor =
             database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?", ranges_max))
         database_.run("DELETE FROM done WHERE at <= ?", totals_.done_floor_ms = *floor);
-    key_hashes_.reset();
-    if (database_.number("SELECT count(*) FROM keys") <= options_.remembered_max) return;
-    if (const auto floor = database_.number("SELECT at FROM keys ORDER BY at DESC LIMIT 1 OFFSET ?",
-                                            options_.remembered_max))
-        database_.run("DELETE FROM keys WHERE at <= ?", totals_.keys_floor_ms = *floor);
+    used_ids_.forget_oldest(options_.remembered_max);
 }
 
 // ---- reading jobs -------------------------------------------------------------------------------
@@ -802,10 +654,9 @@ JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
             tables_.check_topic(job.number(1), job.number(2), job.text(3));
         } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
             tables_.check_expiry(job.number(1), job.number(2), job.number(4));
-        } else if (is_kept_back(!job.is_null(9), job.number(5)) ||
-                   (may_have_twins_ && !job.is_null(9) &&
-                    database_.number("SELECT 1 FROM jobs WHERE key = ? AND (batch, idx) < (?, ?)",
-                                     job.bytes(9), job.number(1), job.number(2)))) {
+        } else if (twins_.is_kept_back(!job.is_null(9), job.number(5)) ||
+                   (!job.is_null(9) &&
+                    twins_.has_earlier(job.bytes(9), job.number(1), job.number(2)))) {
             // An undecided job gets a new place when it is chosen. A later twin is kept only for
             // the holders, in case the earlier one has been cancelled there.
         } else if (auto outline =
@@ -894,8 +745,8 @@ api::Entries<std::uint64_t> SqliteJobStore::causes() {
     static const std::string kQuery = std::string("SELECT error, count(*) FROM ") + kSomeFailures +
                                       " GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 3";
     api::Entries<std::uint64_t> found;
-    for (SqliteRows row =
-             database_.query(kQuery.c_str(), kRowsPerStep, has_keyed_jobs() ? kRowsPerStep : 0);
+    for (SqliteRows row = database_.query(kQuery.c_str(), kRowsPerStep,
+                                          twins_.has_job_with_id() ? kRowsPerStep : 0);
          row.next();)
         found.emplace_back(error_line(row.text(0)), row.number(1));
     return found;
@@ -904,8 +755,8 @@ api::Entries<std::uint64_t> SqliteJobStore::causes() {
 JobStore::Retries SqliteJobStore::retries() {
     static const std::string kQuery = std::string("SELECT count(*), sum(attempts) FROM ") +
                                       kSomeFailures + " AND due < ? AND attempts > 0";
-    SqliteRows row =
-        database_.query(kQuery.c_str(), kRowsPerStep, has_keyed_jobs() ? kRowsPerStep : 0, kNever);
+    SqliteRows row = database_.query(kQuery.c_str(), kRowsPerStep,
+                                     twins_.has_job_with_id() ? kRowsPerStep : 0, kNever);
     return row.next() ? Retries{row.number(0), row.number(1)} : Retries{};
 }
 

@@ -3,6 +3,8 @@
 #include "daemon/job_store/job_ends.h"
 #include "daemon/job_store/job_lines.h"
 #include "daemon/job_store/job_tables.h"
+#include "daemon/job_store/job_twins.h"
+#include "daemon/job_store/used_ids.h"
 
 namespace hearsay::host {
 
@@ -55,13 +57,15 @@ public:
     void release_cache() { database_.release_cache(); }
 
     void set_time(WallTime now) override { now_ms_ = now.ms; }
-    void set_twin_role(TwinRole role) override;
+    void set_twin_role(TwinRole role) override { twins_.set_role(role); }
     void make_keyed() override { lines_.create(); }
     Added add(const JobBatch& batch) override;
     bool is_twin(const JobBatch& batch, const StoredJob& job) override;
     void drop_twin(const JobId& id) override;
     Chosen choose(const UndecidedJobs& jobs) override;
-    bool has_undecided_after(std::uint64_t batch) override;
+    bool has_undecided_after(std::uint64_t batch) override {
+        return twins_.has_undecided_after(batch);
+    }
     bool has(const BatchHead& head) override;
     std::optional<JobBatch> load(const BatchHead& head) override;
     std::vector<std::pair<std::uint64_t, BatchHead>> heads(std::uint64_t after, std::uint64_t until,
@@ -82,8 +86,12 @@ public:
     Retries retries() override;
     std::optional<BlockedLines> blocked_lines() override { return lines_.find_blocked(); }
     JobEnd end_of(const JobId& id) override { return ends_.find(id); }
-    std::optional<JobId> job_with_key(const crypto::Uid& key) override;
-    std::optional<std::uint64_t> key_used_at(const crypto::Uid& key) override;
+    std::optional<JobId> job_with_key(const crypto::Uid& key) override {
+        return twins_.first_with(key);
+    }
+    std::optional<std::uint64_t> key_used_at(const crypto::Uid& key) override {
+        return used_ids_.used_at(key);
+    }
     void do_chores() override;
     StoreStatus status() override;
 
@@ -120,13 +128,7 @@ private:
     bool has_room();
 
     std::uint64_t& count_of(bool has_place, std::uint64_t due_ms);
-    bool has_keyed_jobs();
-    bool is_kept_back(bool has_key, std::uint64_t version) const;
-    bool keeps_undecided_twins() const;
     bool is_duplicate(const JobBatch& batch, const StoredJob& job);
-    // The open jobs with this key, each as its batch and index. The one to keep is the first.
-    std::vector<std::pair<Batch, std::uint32_t>> twins_of(const crypto::Uid& key);
-    void drop_twins(const crypto::Uid& key, std::size_t kept);
     // For a job that becomes due. One that `may_follow` gets its place from JobLines::reorder().
     std::uint64_t new_place(bool may_follow);
     void insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job);
@@ -143,9 +145,7 @@ private:
     void note_done(JobChanges::Done done);
     void note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last);
     void merge_done(const JobChanges::Done& done);
-    void use_key(const crypto::Uid& key, std::uint64_t at_ms);
-    // False also if that is not known cheaply.
-    bool was_in_table(const JobChanges::UsedKey& used, const JobChanges& page);
+    void use_key(const JobChanges::UsedKey& used);
     void forget_oldest();
 
     // nullopt: the job has to go with its batch.
@@ -158,14 +158,15 @@ private:
     JobTables tables_{database_};
     JobEnds ends_{database_};
     Options options_;
-    std::optional<std::vector<std::uint64_t>> key_hashes_;  // sorted; about 1 MiB at most
     Totals totals_;
     JobLines lines_{database_, totals_.last_place};
+    JobTwins twins_{database_, tables_, lines_, [this](const JobTwins::Twin& twin) {
+                        erase(twin.batch, twin.index, twin.index, Erasure::dropped);
+                    }};
+    UsedIds used_ids_{database_, tables_, totals_.revision, totals_.keys_floor_ms};
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;
     std::uint64_t read_to_ = 0;          // the highest place that read() has passed
-    std::optional<TwinRole> twin_role_;  // it acts as `alone` until it is told
-    bool may_have_twins_ = false;        // several open jobs with one key
     std::uint64_t last_undecided_ = 0;   // see StoreStatus
     std::uint64_t last_choice_ = 0;
     std::uint64_t trimmed_at_revision_ = 0;
