@@ -129,6 +129,8 @@ struct Queue {
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
     JobRate max_rate{};
     bool is_keyed = false;
+    // The jobs that this host's retries, cancellations and purges have changed, while any goes on.
+    std::optional<std::uint64_t> changed_so_far = {};
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -158,6 +160,7 @@ struct Queue {
         field.sparse("max_running", self.max_running);
         field.sparse("max_rate", self.max_rate);
         field.sparse("keyed", self.is_keyed);
+        field.sparse("changed_so_far", self.changed_so_far);
         field.required("done_total", self.done_total);
         field.source(self.json);
     }
@@ -206,6 +209,7 @@ struct QueueJob {
     Entries<std::string> headers = {};
     Base64 payload_base64 = {};
     std::optional<QueueLease> lease = {};
+    std::string job_key = {};  // like `error`, only for users who may read its topic
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -221,6 +225,7 @@ struct QueueJob {
         field.sparse("headers", self.headers);
         field.sparse("payload_base64", self.payload_base64);
         field.sparse("lease", self.lease);
+        field.sparse("job_key", self.job_key);
         field.source(self.json);
     }
 };
@@ -237,6 +242,28 @@ struct QueueJobs {
         field.sparse("next", self.next);
         field.source(self.json);
     }
+};
+
+struct QueueKey {
+    std::string key;
+    std::uint64_t jobs = 0;
+    bool is_blocked = false;  // by a job that has failed for good
+    std::string json = {};
+
+    static void fields(auto& field, auto& self) {
+        field.required("key", self.key);
+        field.required("jobs", self.jobs);
+        field.sparse("blocked", self.is_blocked);
+        field.source(self.json);
+    }
+};
+
+struct QueueKeys {
+    static constexpr const char* kOperation = "queue.keys";
+
+    std::vector<QueueKey> keys;  // those with the most jobs and the blocked ones, by their jobs
+
+    static void fields(auto& field, auto& self) { field.required("keys", self.keys); }
 };
 
 }  // namespace hearsay::api

@@ -23,13 +23,14 @@ std::size_t cost_until_reply(const ApiRequest& request) {
     const std::string_view op = request.op->name;
     if (op == "import.page") return 2 * JobScanner::kPageBytes;
     if (op == "clients") return MemoryAccount::kSmallBytesMax;
-    if (op == "queue.jobs") {
+    const auto* const ids = request.find<std::vector<std::string>>("messages");
+    if (op == "queue.jobs" || op == "queue.keys") {
         if (request.find<std::string>("message") != nullptr) return kFetchedJobBytes;
         const std::uint64_t count = std::min<std::uint64_t>(
-            request.value_or("limit", kUsualListedJobs), JobCommands::kListMax);
+            ids != nullptr ? ids->size() : request.value_or("limit", kUsualListedJobs),
+            JobCommands::kListMax);
         return static_cast<std::size_t>(count) * kListedJobBytes;
     }
-    const auto* const ids = request.find<std::vector<std::string>>("messages");
     return ids != nullptr && op.starts_with("queue.") ? ids->size() * kCommandedJobBytes : 0;
 }
 
@@ -38,7 +39,8 @@ bool only_lists(const ApiRequest& request) {
     const ApiOperation& op = *request.op;
     if (std::holds_alternative<ApiOperation::ByNode>(op.handler.serve))
         return op.right == ApiRight::inspect && op.saves.empty();
-    return op.name == "get" || op.name == "runs" || op.name == "queues" || op.name == "queue.jobs";
+    return op.name == "get" || op.name == "runs" || op.name == "queues" ||
+           op.name == "queue.jobs" || op.name == "queue.keys";
 }
 
 }  // namespace hearsay::host

@@ -128,4 +128,22 @@ std::optional<BlockedLines> JobLines::find_blocked() {
                         {first.fixed<crypto::Uid>(1), static_cast<std::uint32_t>(first.number(2))}};
 }
 
+std::vector<LineLength> JobLines::find_longest(std::uint64_t limit) {
+    std::vector<LineLength> found;
+    if (!exist_) return found;
+    for (SqliteRows row = database_.query(
+             "SELECT line, jobs, EXISTS (SELECT 1 FROM lines INDEXED BY lines_blocked "
+             "WHERE line = listed.line AND standing = 1) FROM ("
+             "SELECT * FROM (SELECT line, count(*) AS jobs FROM lines INDEXED BY lines_in_order "
+             "WHERE standing < 2 GROUP BY line ORDER BY 2 DESC, 1 LIMIT ?1) "
+             "UNION SELECT line, (SELECT count(*) FROM lines INDEXED BY lines_in_order "
+             "WHERE line = blocked.line AND standing < 2) FROM (SELECT DISTINCT line FROM lines "
+             "INDEXED BY lines_blocked WHERE standing = 1 LIMIT ?1) AS blocked"
+             ") AS listed ORDER BY 2 DESC, 1",
+             limit);
+         row.next();)
+        found.push_back({std::string(row.text(0)), row.number(1), row.number(2) != 0});
+    return found;
+}
+
 }  // namespace hearsay::host

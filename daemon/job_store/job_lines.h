@@ -48,6 +48,8 @@ public:
     void reorder(std::string_view key);
 
     std::optional<BlockedLines> find_blocked();
+    // See JobStore::longest_lines().
+    std::vector<LineLength> find_longest(std::uint64_t limit);
 
 private:
     Sqlite& database_;

@@ -99,6 +99,13 @@ JobChanges::Done done_in(const SqliteRows& row) {
     return {row.number(0), row.number(1), row.number(2), row.number(3)};
 }
 
+JobChanges::Done done_range_of(const BatchHead& head, std::uint32_t first, std::uint32_t last,
+                               std::uint64_t at_ms) {
+    const std::uint64_t base = head.seq << kJobIndexBits;
+    return {head.stream, first == 0 ? (head.after + 1) << kJobIndexBits : base + first,
+            base + (last + 1 == head.count ? JobRange::kIndexEnd - 1 : last), at_ms};
+}
+
 std::uint64_t checksum_of(ByteView bytes) { return crypto::short_hash({}, bytes); }
 
 bool JobTables::exist() {

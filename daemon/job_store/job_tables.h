@@ -45,6 +45,10 @@ BatchRow batch_row_in(const SqliteRows& row, int column);
 JobState state_in(const SqliteRows& row, int column);  // version, attempts, flags and due
 JobFailure failure_in(const SqliteRows& row, int column);
 JobChanges::Done done_in(const SqliteRows& row);
+// The range that says that these jobs of a batch are done. With the batch's first job go the
+// batches before it that have none, and with its last the unused indexes.
+JobChanges::Done done_range_of(const BatchHead& head, std::uint32_t first, std::uint32_t last,
+                               std::uint64_t at_ms);
 std::uint64_t checksum_of(ByteView bytes);
 
 // A check that fails throws SqliteError. Rows of a database without copies always pass.

@@ -3,10 +3,34 @@
 #include <tuple>
 
 namespace hearsay::host {
+namespace {
+
+constexpr const char* kLosersTable =
+    "CREATE TABLE losers(number INTEGER PRIMARY KEY, key, stream, first, last, checksum, "
+    "UNIQUE(key, stream, last))";
+
+// A damaged row would end other jobs, on all holders.
+std::uint64_t loser_checksum(const crypto::Uid& key, const JobChanges::Done& range) {
+    Bytes all;
+    ByteWriter writer(all);
+    writer.bytes(key.view());
+    for (const std::uint64_t number : {range.stream, range.first, range.last}) writer.u64(number);
+    return checksum_of(all);
+}
+
+}  // namespace
 
 JobState as_chosen(JobState state) {
     state.version = 1;
     return state;
+}
+
+// The last statement fails if the definition is damaged.
+void JobTwins::open() {
+    may_exist_ = has_job_with_id();
+    has_losers_ = database_.number("SELECT 1 FROM sqlite_master WHERE name = 'losers'").has_value();
+    if (has_losers_)
+        database_.run("SELECT number, key, stream, first, last, checksum FROM losers LIMIT 0");
 }
 
 bool JobTwins::has_job_with_id() {
@@ -38,10 +62,16 @@ bool JobTwins::has_earlier(ByteView key, std::uint64_t batch, std::uint64_t inde
                             batch, index);
 }
 
+bool JobTwins::admit(const JobBatch& batch, const StoredJob& job, std::uint64_t read_to) {
+    if (wins(batch, job, read_to)) return true;
+    note_loser(*job.key, batch.head, job.index);
+    return false;
+}
+
 // Of two open jobs with one key each host keeps the chosen one, or else the older, unless workers
 // may have the other. The loser does not count as done, or two hosts that chose differently would
 // delete both.
-bool JobTwins::admit(const JobBatch& batch, const StoredJob& job, std::uint64_t read_to) {
+bool JobTwins::wins(const JobBatch& batch, const StoredJob& job, std::uint64_t read_to) {
     {
         SqliteRows twin = database_.query(
             "SELECT idx, place, created, version, batches.* FROM jobs LEFT JOIN batches "
@@ -87,8 +117,36 @@ std::vector<JobTwins::Twin> JobTwins::all_with(const crypto::Uid& key) {
 }
 
 void JobTwins::drop(const crypto::Uid& key, std::size_t kept) {
-    for (std::size_t seen = 0; const Twin& twin : all_with(key))
-        if (++seen > kept) drop_(twin);
+    for (std::size_t seen = 0; const Twin& twin : all_with(key)) {
+        if (++seen <= kept) continue;
+        drop_(twin);
+        note_loser(key, twin.batch.head, twin.index);
+    }
+}
+
+void JobTwins::note_loser(const crypto::Uid& key, const BatchHead& head, std::uint32_t index) {
+    if (!std::exchange(has_losers_, true)) database_.run(kLosersTable);
+    const JobChanges::Done range = done_range_of(head, index, index, 0);
+    database_.run("INSERT OR IGNORE INTO losers VALUES (NULL, ?, ?, ?, ?, ?)", key.view(),
+                  range.stream, range.first, range.last, loser_checksum(key, range));
+    database_.run("DELETE FROM losers WHERE number <= (SELECT max(number) FROM losers) - ?",
+                  kLosersMax);
+}
+
+// Only the database that cancels does this. One that hears of it later may by then have dropped a
+// job that was published after the cancellation.
+std::vector<JobChanges::Done> JobTwins::cancel(const crypto::Uid& key, std::uint64_t now_ms) {
+    if (may_exist_) drop(key, 0);
+    std::vector<JobChanges::Done> ranges;
+    if (!has_losers_) return ranges;
+    for (SqliteRows row = database_.query(
+             "SELECT stream, first, last, checksum FROM losers WHERE key = ?", key.view());
+         row.next();)
+        if (const JobChanges::Done range{row.number(0), row.number(1), row.number(2), now_ms};
+            loser_checksum(key, range) == row.number(3))
+            ranges.push_back(range);
+    database_.run("DELETE FROM losers WHERE key = ?", key.view());
+    return ranges;
 }
 
 JobTwins::Undecided JobTwins::find_undecided(const UndecidedJobs& jobs, std::size_t rows_max) {

@@ -12,6 +12,10 @@ JobState as_chosen(JobState state);
 
 // Decides which of the open jobs with one StoredJob::key a database keeps, and which it hands out
 // (docs/decisions/queues.md#twins). UsedIds has the keys of the jobs that are done.
+//
+// A twin that loses does not count as done, so the flood or another host can bring it again. A
+// cancellation frees the id, and nothing would stop that twin then. So the table `losers` lists
+// them, and a cancellation ends them together with their job.
 class JobTwins {
 public:
     struct Twin {
@@ -28,7 +32,7 @@ public:
     JobTwins(Sqlite& database, JobTables& tables, const JobLines& lines, Drop drop)
         : database_(database), tables_(tables), lines_(lines), drop_(std::move(drop)) {}
 
-    void open() { may_exist_ = has_job_with_id(); }
+    void open();
     void set_role(TwinRole role);
     bool is_arbiter() const { return role_ == TwinRole::arbiter; }
     bool has_job_with_id();
@@ -49,13 +53,21 @@ public:
     std::vector<Twin> all_with(const crypto::Uid& key);
     // Drops all but the first `kept` of all_with().
     void drop(const crypto::Uid& key, std::size_t kept);
+    // The job with this key has been cancelled. Drops its open twins, and returns the ranges that
+    // make all its known twins done.
+    std::vector<JobChanges::Done> cancel(const crypto::Uid& key, std::uint64_t now_ms);
 
     // Looks at no more than `rows_max` jobs.
     Undecided find_undecided(const UndecidedJobs& jobs, std::size_t rows_max);
     bool has_undecided_after(std::uint64_t batch);
 
 private:
+    // About 6 MiB. That covers a thousand duplicates a second for the usual lifetime of messages.
+    static constexpr std::uint64_t kLosersMax = 65'536;
+
     bool keeps_undecided() const;
+    bool wins(const JobBatch& batch, const StoredJob& job, std::uint64_t read_to);
+    void note_loser(const crypto::Uid& key, const BatchHead& head, std::uint32_t index);
 
     Sqlite& database_;
     JobTables& tables_;
@@ -63,6 +75,7 @@ private:
     Drop drop_;
     std::optional<TwinRole> role_;  // it acts as `alone` until it is told
     bool may_exist_ = false;
+    bool has_losers_ = false;  // their table is made with the first
 };
 
 }  // namespace hearsay::host

@@ -100,6 +100,7 @@ void SqliteJobStore::open() {
     database_.run(
         "SELECT created, revision, last_batch, last_place, waiting, delayed, failed, bytes, done, "
         "done_floor, keys_floor, open_bytes, checked FROM totals");  // their names are intact
+    used_ids_.open();
     twins_.open();
     if (twins_.may_exist()) last_undecided_ = totals_.last_batch;
 }
@@ -266,7 +267,7 @@ void SqliteJobStore::drop_twin(const JobId& id) {
 bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
     if (const auto used_ms = key_used_at(*job.key);
         used_ms && are_twins(*used_ms, batch.created_ms)) {
-        note_done(batch.head, job.index, job.index);
+        note_done(done_range_of(batch.head, job.index, job.index, now_ms_));
         return true;
     }
     return !twins_.admit(batch, job, read_to_);
@@ -311,6 +312,7 @@ void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const Sto
                   has_failure ? std::optional(job.failure.host.view()) : std::nullopt,
                   has_failure ? std::optional(std::string_view(job.failure.error)) : std::nullopt);
     ++count_of(is_due, state.due_ms);
+    if (job.key) listing_.note_topic(job.topic);
     if (job.line) lines_.add(batch, stream, job, is_first);
     if (chooses)
         last_choice_ = totals_.revision;
@@ -366,7 +368,7 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
             use_key({key, batch.created_ms});
             continue;
         }
-        if (twins_.may_exist()) twins_.drop(key, 0);
+        for (const JobChanges::Done& twin : twins_.cancel(key, now_ms_)) note_done(twin);
         last_choice_ = totals_.revision + 1;  // at which finish() notes the job as done
     }
     return count;
@@ -374,7 +376,8 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
 
 void SqliteJobStore::finish(const Batch& batch, std::uint32_t first, std::uint32_t last,
                             Erasure why) {
-    if (erase(batch, first, last, why) > 0) note_done(batch.head, first, last);
+    if (erase(batch, first, last, why) > 0)
+        note_done(done_range_of(batch.head, first, last, now_ms_));
 }
 
 void SqliteJobStore::finish(const JobRange& jobs, Erasure why) {
@@ -490,13 +493,6 @@ void SqliteJobStore::note_done(JobChanges::Done done) {
                   std::max(done.at_ms, totals_.done_floor_ms + 1), ++totals_.revision);
 }
 
-// With its first job go the batches before it that have none, and with its last the unused indexes.
-void SqliteJobStore::note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last) {
-    const std::uint64_t base = head.seq << kJobIndexBits;
-    note_done({head.stream, first == 0 ? (head.after + 1) << kJobIndexBits : base + first,
-               base + (last + 1 == head.count ? kIndexMask : last), now_ms_});
-}
-
 bool SqliteJobStore::has(const BatchHead& head) {
     const std::uint64_t base = head.seq << kJobIndexBits;
     const auto batch = tables_.find(head);
@@ -532,18 +528,19 @@ void SqliteJobStore::use_key(const JobChanges::UsedKey& used) {
 
 JobChanges SqliteJobStore::changes(std::uint64_t after) {
     JobChanges found;
+    const std::uint64_t ids_after = std::max(after, used_ids_.recent_after());
     const auto end = database_.number(
         "SELECT revision FROM done WHERE revision > ?1 UNION ALL "
-        "SELECT revision FROM keys WHERE revision > ?1 UNION ALL "
+        "SELECT revision FROM keys WHERE revision > ?3 UNION ALL "
         "SELECT revision FROM jobs WHERE revision > ?1 ORDER BY 1 LIMIT 1 OFFSET ?2",
-        after, kRowsPerStep);
+        after, kRowsPerStep, ids_after);
     found.is_last = !end;
     found.end = end.value_or(totals_.revision);
     for (SqliteRows row = database_.query("SELECT * FROM done WHERE revision > ? AND revision <= ?",
                                           after, found.end);
          row.next();)
         found.done.push_back(tables_.range_in(row));
-    used_ids_.read(after, found.end, found);
+    used_ids_.read(ids_after, found.end, found);
     for (SqliteRows row = database_.query(
              "SELECT uid, idx, version, attempts, flags, due, host, error, batch FROM jobs "
              "CROSS JOIN batches ON number = batch WHERE revision > ? AND revision <= ?",
@@ -556,6 +553,12 @@ JobChanges SqliteJobStore::changes(std::uint64_t after) {
              failure_in(row, 6)});
     }
     return found;
+}
+
+std::uint64_t SqliteJobStore::add_older_ids(std::uint64_t after, std::uint64_t until,
+                                            JobChanges& changes) {
+    if (after < used_ids_.recent_after()) until = used_ids_.recent_after();
+    return until > 0 && changes.is_last ? used_ids_.read_older(until, changes) : until;
 }
 
 void SqliteJobStore::merge_done(const JobChanges::Done& done) {
@@ -590,13 +593,12 @@ void SqliteJobStore::merge(const JobChanges& changes) {
 }
 
 // Each job that waits behind another of its key may keep two ranges of done jobs apart.
-void SqliteJobStore::forget_oldest() {
+void SqliteJobStore::forget_oldest_ranges() {
     const std::uint64_t ranges_max =
         options_.remembered_max + (lines_.exist() ? progress().jobs : 0);
     if (const auto floor =
             database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?", ranges_max))
         database_.run("DELETE FROM done WHERE at <= ?", totals_.done_floor_ms = *floor);
-    used_ids_.forget_oldest(options_.remembered_max);
 }
 
 // ---- reading jobs -------------------------------------------------------------------------------
@@ -696,42 +698,6 @@ std::optional<JobOutline> SqliteJobStore::outline_of(std::uint64_t batch, std::u
                       .publisher = row.fixed<crypto::NodeId>(7),
                       .created_ms = found.created_ms,
                       .line = line_hash(line->key)};
-}
-
-std::vector<ListedJob> SqliteJobStore::list(const JobQuery& query) {
-    std::vector<ListedJob> listed;
-    const auto add = [&](std::uint64_t from, std::uint64_t until_batch, std::uint64_t limit) {
-        for (SqliteRows job = database_.query(
-                 "SELECT uid, idx, batch, publisher, created, topic, "
-                 "iif(place IS NOT NULL, 1, iif(due < ?1, 2, 3)) AS phase, version, attempts, "
-                 "flags, due, host, error FROM jobs CROSS JOIN batches ON number = batch "
-                 "WHERE (batch, idx) >= (?2, ?3) AND batch <= ?4 AND ?5 IN (0, phase) "
-                 "ORDER BY batch, idx LIMIT ?6",
-                 kNever, from >> kJobIndexBits, from % JobRange::kIndexEnd, until_batch,
-                 static_cast<std::uint64_t>(query.phase), limit);
-             job.next();)
-            listed.push_back(
-                {{job.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(job.number(1))},
-                 job.number(2) << kJobIndexBits | job.number(1),
-                 job.fixed<crypto::NodeId>(3),
-                 job.number(4),
-                 std::string(job.text(5)),
-                 static_cast<JobPhase>(job.number(6)),
-                 tables_.state_of(job.number(2), job.number(1), job, 7),
-                 failure_in(job, 11)});
-    };
-    if (query.ids.empty()) add(query.after + 1, totals_.last_batch, query.limit);
-    for (const JobId& id : query.ids) {
-        const auto batch = tables_.find(id.uid);
-        if (!batch || id.index >= batch->head.count) continue;
-        const std::size_t count = listed.size();
-        add(batch->number << kJobIndexBits | id.index, batch->number, 1);
-        if (listed.size() > count && listed.back().id != id) listed.pop_back();
-    }
-    for (std::uint64_t last = 0; const ListedJob& job : listed)
-        if (const auto batch = job.position >> kJobIndexBits; std::exchange(last, batch) != batch)
-            tables_.check_uid(batch);
-    return listed;
 }
 
 Bytes SqliteJobStore::bytes_of(const JobId& id) {
@@ -861,8 +827,9 @@ void SqliteJobStore::do_chores() {
             set_state(batch, index, state, nullptr);
         }
 
-    if (totals_.revision - trimmed_at_revision_ > options_.remembered_max / 4) {
-        forget_oldest();
+    if (totals_.revision - trimmed_at_revision_ > options_.remembered_max / 4 &&
+        used_ids_.forget_oldest(max_jobs_, now_ms_, kRowsPerStep)) {
+        forget_oldest_ranges();
         trimmed_at_revision_ = totals_.revision;
     }
 }

@@ -2,6 +2,7 @@
 
 #include "daemon/job_store/job_ends.h"
 #include "daemon/job_store/job_lines.h"
+#include "daemon/job_store/job_listing.h"
 #include "daemon/job_store/job_tables.h"
 #include "daemon/job_store/job_twins.h"
 #include "daemon/job_store/used_ids.h"
@@ -58,6 +59,7 @@ public:
 
     void set_time(WallTime now) override { now_ms_ = now.ms; }
     void set_twin_role(TwinRole role) override { twins_.set_role(role); }
+    void set_max_jobs(std::uint64_t count) override { max_jobs_ = count; }
     void make_keyed() override { lines_.create(); }
     Added add(const JobBatch& batch) override;
     bool is_twin(const JobBatch& batch, const StoredJob& job) override;
@@ -76,15 +78,23 @@ public:
     void cancel(const JobRange& jobs) override { finish(jobs, Erasure::cancelled); }
     void note_failure(const JobId& id, const JobFailure& failure) override;
     JobChanges changes(std::uint64_t after) override;
+    std::uint64_t add_older_ids(std::uint64_t after, std::uint64_t until,
+                                JobChanges& changes) override;
     void merge(const JobChanges& changes) override;
     ReadyJobs read(std::uint64_t after,
                    const std::function<bool(std::string_view topic)>& wants) override;
     JobRanges take_news() override { return std::exchange(news_, {}); }
-    std::vector<ListedJob> list(const JobQuery& query) override;
+    std::vector<ListedJob> list(const JobQuery& query) override { return listing_.list(query); }
     Bytes bytes_of(const JobId& id) override;
     api::Entries<std::uint64_t> causes() override;
     Retries retries() override;
     std::optional<BlockedLines> blocked_lines() override { return lines_.find_blocked(); }
+    std::vector<LineLength> longest_lines(std::uint64_t limit) override {
+        return lines_.find_longest(limit);
+    }
+    std::set<crypto::Uid> keys_of(std::string_view job_id) override {
+        return listing_.keys_of(job_id);
+    }
     JobEnd end_of(const JobId& id) override { return ends_.find(id); }
     std::optional<JobId> job_with_key(const crypto::Uid& key) override {
         return twins_.first_with(key);
@@ -143,10 +153,9 @@ private:
     bool is_complete(const Batch& batch);
     bool is_done(std::uint64_t stream, std::uint64_t first, std::uint64_t last);
     void note_done(JobChanges::Done done);
-    void note_done(const BatchHead& head, std::uint32_t first, std::uint32_t last);
     void merge_done(const JobChanges::Done& done);
     void use_key(const JobChanges::UsedKey& used);
-    void forget_oldest();
+    void forget_oldest_ranges();
 
     // nullopt: the job has to go with its batch.
     std::optional<JobOutline> outline_of(std::uint64_t batch, std::uint32_t index);
@@ -163,7 +172,10 @@ private:
     JobTwins twins_{database_, tables_, lines_, [this](const JobTwins::Twin& twin) {
                         erase(twin.batch, twin.index, twin.index, Erasure::dropped);
                     }};
-    UsedIds used_ids_{database_, tables_, totals_.revision, totals_.keys_floor_ms};
+    UsedIds used_ids_{database_, tables_, options_.remembered_max, totals_.revision,
+                      totals_.keys_floor_ms};
+    JobListing listing_{database_, tables_, lines_, twins_};
+    std::uint64_t max_jobs_ = kNever;
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;
     std::uint64_t read_to_ = 0;          // the highest place that read() has passed

@@ -38,9 +38,11 @@ SyncPage any_page(fuzz::Program& program) {
 
 // Messages with appended fields, cut off anywhere.
 void decode_other_kinds(fuzz::Program& program) {
-    const std::array<QueueMessage::Body, 7> bodies{
+    const std::array<QueueMessage::Body, 9> bodies{
         SyncAck{.is_stopping = true, .duplicates = {any_id(program)}},
         JobCommand{.stops = true},
+        JobCommand{.query = {.line = "key"}, .job_id = "id"},
+        CommandProgress{program.number()},
         CommandResult{.leases = {{any_id(program), {}, "worker"}}},
         JobRefused{program.number()},
         SyncAck{.order = AckOrder{program.number(), true, {crypto::NodeId{}}}},

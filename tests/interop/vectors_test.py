@@ -255,6 +255,8 @@ def queue_key_vectors():
             "question": message(7, struct.pack("<Q", 5)),
             "answer": message(8, struct.pack("<QQQ", 5, 8, 1700000000000001)),
             "find": message(4, queue_keys.find_order(5, b"jobs/a", b"order-17")),
+            "cancel.key": message(4, queue_keys.cancel_order(5, b"account 17")),
+            "progress": message(9, struct.pack("<QQ", 5, 1000)),
             "granted": queue_keys.update_after_grant(4, 5, 250),
             "ranges": queue_keys.held_range(job, b"account 17", 4)}
 

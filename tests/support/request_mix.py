@@ -86,6 +86,7 @@ class Requests:
             "queue.set": lambda _: {"queue": queue(), "attempts": 3},
             "queue.cancel": lambda _: {"queue": queue(), "messages": [f"{n:032x}/0" for n in range(1000)]},
             "queue.find": lambda _: {"queue": queue(), "job_id": "reminder"},
+            "queue.keys": lambda _: {"queue": queue()},
             "queue.release": lambda _: {"queue": queue(), "member": "other"},
             "queue.retire": lambda _: {"on": False},
             "import.page": lambda _: {"queue": queue()},

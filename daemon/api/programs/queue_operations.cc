@@ -14,20 +14,26 @@
 namespace hearsay::host {
 namespace {
 
-constexpr std::array<std::string_view, 4> kPhaseNames{"", "waiting", "delayed", "failed"};
+constexpr std::array<std::string_view, 6> kPhaseNames{"",       "waiting", "delayed",
+                                                      "failed", "running", "retrying"};
 constexpr std::uint32_t kListedByDefault = 100;
 // JSON readers count exactly up to here.
 constexpr std::uint64_t kQueueLimitMax = std::uint64_t{1} << 53;
 
 // The error is the sentence of a `bad_request`.
 Result<JobQuery, const char*> query_of(const std::optional<std::string>& state,
-                                       const std::optional<api::Texts>& messages) {
+                                       const std::optional<api::Texts>& messages,
+                                       const std::optional<std::string>& key = {}) {
     JobQuery query;
     const auto phase = std::ranges::find(kPhaseNames, state.value_or(""));
     if (phase == kPhaseNames.end() || state == "")
-        return R"("state" is "waiting", "delayed" or "failed")";
+        return R"("state" is "waiting", "running", "retrying", "delayed" or "failed")";
     query.phase = static_cast<JobPhase>(phase - kPhaseNames.begin());
+    if (key == "") return R"("with_key" must not be empty)";
+    query.line = key.value_or("");
     if (!messages) return query;
+    if (key || query.phase > JobPhase::failed)
+        return R"(ids cannot be combined with "with_key", "running" or "retrying")";
     if (messages->empty() || messages->size() > JobCommands::kListMax)
         return R"("messages" has 1 to 1000 ids)";
     for (const std::string& text : *messages) {
@@ -36,6 +42,12 @@ Result<JobQuery, const char*> query_of(const std::optional<std::string>& state,
         if (std::ranges::count(query.ids, *id) == 0) query.ids.push_back(*id);
     }
     return query;
+}
+
+// A job may have ended while the holder was reading, and a holder of 0.6.0 lists all jobs.
+bool is_selected(const api::QueueJob& job, JobPhase phase) {
+    if (phase == JobPhase::running) return job.lease.has_value();
+    return phase != JobPhase::retrying || (job.attempts > 0 && job.state != "failed");
 }
 
 // Every job that is not there gets this error, which says what has become of it.
@@ -104,6 +116,17 @@ std::string found_reply(const std::string& request_id, const CommandResult& resu
     return line;
 }
 
+// `progress`: the jobs that the holder had changed at its last report.
+ApiError failure_of(const std::optional<CommandResult>& result, std::uint64_t progress) {
+    std::string text =
+        result ? "a holder has refused: " + result->problem
+               : "the holder has not answered; a change may have been made all the same";
+    if (const std::uint64_t count = result ? result->count : progress; count > 0)
+        text += "; it had changed " + std::to_string(count) +
+                " jobs by then, so run this again for the rest";
+    return {"no_holder", std::move(text)};
+}
+
 std::optional<ApiError> refuse_settings(const QueueSettings& request, const Caller& caller) {
     if (!NamedReaders::is_valid_name(request.queue))
         return ApiError{"bad_name", "the name of a queue has 1 to 64 letters, digits and . _ - @"};
@@ -166,6 +189,11 @@ void QueueOperations::list(const TypedRequest& request, Output& output) {
     api::Queues listed = queues_.list();
     listed.is_complete = is_complete(node_.sync().values);
     output.caller().hide_errors(listed.queues);
+    for (const auto& [name, progress] : changes_) {
+        const auto queue = std::ranges::find(listed.queues, name, &api::Queue::name);
+        if (const auto count = progress.lock(); count && queue != listed.queues.end())
+            queue->changed_so_far = queue->changed_so_far.value_or(0) + *count;
+    }
     reply_with(request, output, [&](JsonWriter& json) { api::write_fields(json, listed); });
 }
 
@@ -196,13 +224,11 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
         (*send)(line);
     };
     const auto on_result = [finish, id = request.id, alive = output.lifetime(),
+                            progress = command.progress,
                             describe = std::move(describe)](std::optional<CommandResult> result) {
         if (alive.expired()) return;
         if (!result || !result->problem.empty())
-            return finish(ApiError{"no_holder", result
-                                                    ? "a holder has refused: " + result->problem
-                                                    : "the holder has not answered; a change may "
-                                                      "have been made all the same"});
+            return finish(failure_of(result, progress ? *progress : 0));
         finish(std::nullopt, describe(id, *result));
     };
     if (const auto error = queues_.ask(queue, std::move(command), on_result))
@@ -300,6 +326,9 @@ void QueueOperations::change(const ApiRequest& request, const std::string& queue
                              Output& output) {
     if (!query) return output.reply_error(request, {"bad_request", query.error()});
     command.query = *query;
+    command.progress = std::make_shared<std::uint64_t>(0);
+    std::erase_if(changes_, [](const auto& entry) { return entry.second.expired(); });
+    changes_.emplace(queue, command.progress);
     const bool retries = command.verb == JobCommand::Verb::retry;
     const std::string_view advice = command.stops ? "" : "; to end such a job, cancel with --stop";
     ask(request, queue, std::move(command), output,
@@ -316,12 +345,15 @@ void QueueOperations::change(const ApiRequest& request, const std::string& queue
 void QueueOperations::retry(const RetryRequest& request, Output& output) {
     const auto state = request.messages ? std::nullopt : std::optional<std::string>("failed");
     change(request, request.queue, {.verb = JobCommand::Verb::retry, .is_now = request.now},
-           query_of(state, request.messages), output);
+           query_of(state, request.messages, request.with_key), output);
 }
 
 void QueueOperations::cancel(const CancelJobsRequest& request, Output& output) {
+    if (!request.messages && !request.with_key)
+        return output.reply_error(
+            request, {"bad_request", R"(queue.cancel needs "messages" or "with_key")"});
     change(request, request.queue, {.verb = JobCommand::Verb::cancel, .stops = request.stop},
-           query_of({}, request.messages), output);
+           query_of({}, request.messages, request.with_key), output);
 }
 
 void QueueOperations::purge(const PurgeRequest& request, Output& output) {
@@ -347,6 +379,7 @@ api::QueueJob QueueOperations::describe(const ListedJob& job, const std::vector<
                          job.phase == JobPhase::delayed ? job.state.due_ms : 0,
                          label_of(job.failure.host),
                          caller.may_see_errors(job.topic) ? job.failure.error : ""};
+    if (caller.may_see_errors(job.topic)) listed.job_key = error_line(job.line, job.line.size());
     if (const auto lease = std::ranges::find(leases, job.id, &RunningJob::id);
         lease != leases.end()) {
         listed.lease = {label_of(lease->host), error_line(lease->worker), lease->since_ms};
@@ -369,13 +402,25 @@ void QueueOperations::add_payload(api::QueueJob& listed, const JobId& id, Bytes 
     listed.headers = gossip::decode_headers(message.headers());
 }
 
+std::optional<ApiError> QueueOperations::refuse_keys(const std::string& queue,
+                                                     const Caller& caller) const {
+    const auto may_see = [&](const std::string& pattern) { return caller.may_see_errors(pattern); };
+    if (std::ranges::all_of(queues_.topics_of(queue), may_see)) return std::nullopt;
+    return ApiError{"forbidden", "only users who may read all topics of a queue may see its keys"};
+}
+
 void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output) {
     const auto refuse = [&](const char* why) { output.reply_error(request, {"bad_request", why}); };
+    if (request.message && request.messages) return refuse(R"(give "message" or "messages")");
     auto query =
-        query_of(request.state,
-                 request.message ? std::optional(api::Texts{*request.message}) : std::nullopt);
+        query_of(request.state, request.message ? api::Texts{*request.message} : request.messages,
+                 request.with_key);
     if (!query) return refuse(query.error());
-    const std::uint64_t limit = request.limit.value_or(kListedByDefault);
+    if (const auto error =
+            request.with_key ? refuse_keys(request.queue, output.caller()) : std::nullopt)
+        return output.reply_error(request, *error);
+    const std::uint64_t limit =
+        request.limit.value_or(request.messages ? JobCommands::kListMax : kListedByDefault);
     if (limit == 0 || limit > JobCommands::kListMax) return refuse(R"("limit" is from 1 to 1000)");
     (*query).limit = static_cast<std::uint32_t>(limit + 1);  // the last says that there are more
     const std::string after = request.after.value_or("0");
@@ -385,16 +430,20 @@ void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output)
         return refuse(R"("after" is the "next" of an earlier reply)");
 
     const auto describe_all = [this, limit, is_one = request.message.has_value(),
-                               &caller = output.caller()](const std::string& id,
-                                                          CommandResult& result) {
+                               phase = query->phase, &caller = output.caller()](
+                                  const std::string& id, CommandResult& result) {
         if (is_one && result.jobs.empty()) return end_reply(id, result.end);
         api::QueueJobs listed;
         if (result.jobs.size() > limit) {
             result.jobs.resize(limit);
             listed.next = std::to_string(result.jobs.back().position);
         }
-        for (const ListedJob& job : result.jobs)
+        for (std::size_t at = 0; ListedJob & job : result.jobs) {
+            if (result.keys && at < result.keys->of_jobs.size())
+                job.line = result.keys->of_jobs[at++];
             listed.jobs.push_back(describe(job, result.leases, caller));
+            if (!is_selected(listed.jobs.back(), phase)) listed.jobs.pop_back();
+        }
         if (is_one)
             add_payload(listed.jobs.front(), result.jobs.front().id, std::move(result.batch),
                         caller);
@@ -403,25 +452,47 @@ void QueueOperations::list_jobs(const QueueJobsRequest& request, Output& output)
     ask(request, request.queue, {0, JobCommand::Verb::list, *query}, output, describe_all);
 }
 
-// A database knows a job by one hash of its topic and its id, so it cannot search all topics.
+void QueueOperations::list_keys(const QueueKeysRequest& request, Output& output) {
+    const std::uint64_t limit = request.limit.value_or(kListedByDefault);
+    if (limit == 0 || limit > JobCommands::kListMax)
+        return output.reply_error(request, {"bad_request", R"("limit" is from 1 to 1000)"});
+    if (const auto error = refuse_keys(request.queue, output.caller()))
+        return output.reply_error(request, *error);
+    ask(request, request.queue,
+        {.verb = JobCommand::Verb::keys, .query = {.limit = static_cast<std::uint32_t>(limit)}},
+        output, [](const std::string& id, CommandResult& result) {
+            api::QueueKeys listed;
+            for (const auto& [key, jobs, is_blocked] : result.keys->longest)
+                listed.keys.push_back({error_line(key, key.size()), jobs, is_blocked});
+            return success_line(id, [&](JsonWriter& json) { api::write_fields(json, listed); });
+        });
+}
+
+// The queue's own topics are named too, as a database may have no open job on them any more.
 void QueueOperations::find(const FindJobRequest& request, Output& output) {
     if (request.job_id.empty() || request.job_id.size() > api::kJobIdSizeMax)
         return output.reply_error(request, {"bad_request", R"("job_id" has 1 to 200 bytes)"});
     const api::Texts topics =
         request.topic ? api::Texts{*request.topic} : queues_.topics_of(request.queue);
-    JobCommand command{.verb = JobCommand::Verb::find};
+    JobCommand command{.verb = JobCommand::Verb::find,
+                       .job_id = request.topic ? "" : request.job_id};
+    std::optional<ApiError> if_not_searched;
     for (const std::string& topic : topics) {
-        if (topic.find('*') != topic.npos)
-            return output.reply_error(
-                request, {"needs_topic", "a job id counts for one topic, and " + topic +
-                                             " is a pattern: name the topic of the job"});
         command.query.ids.push_back({key_of_job_id(topic, request.job_id), 0});
+        if (topic.find('*') == topic.npos) continue;
+        if_not_searched = {"needs_topic", "a job id counts for one topic, and " + topic +
+                                              " is a pattern: name the topic of the job"};
     }
+    if (request.topic && if_not_searched) return output.reply_error(request, *if_not_searched);
     const auto doubt =
         request.topic ? queues_.refuse_topic(request.queue, *request.topic) : std::nullopt;
     ask(request, request.queue, std::move(command), output,
-        [why = doubt ? doubt->message : ""](const std::string& id, CommandResult& result) {
-            return found_reply(id, result, why);
+        [if_not_searched, why = doubt ? doubt->message : ""](const std::string& id,
+                                                             CommandResult& result) {
+            if (result.keys || !if_not_searched) return found_reply(id, result, why);
+            std::string line;  // a holder of 0.6.0 looks only on the topics that it is given
+            append_error(line, id, *if_not_searched);
+            return line;
         });
 }
 

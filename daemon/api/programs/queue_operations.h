@@ -1,5 +1,8 @@
 #pragma once
 
+#include <map>
+#include <memory>
+
 #include "daemon/api/lines/typed_request.h"
 #include "daemon/api/output/output.h"
 #include "daemon/messaging/messaging.h"
@@ -32,11 +35,19 @@ struct ReleaseJobsRequest : TypedRequest {
     std::string queue = needed_text("queue");
     std::string member = needed_text("member");
 };
+// The filter by key is not called "job_key", which a daemon of 0.6.0 would ignore in these
+// requests.
 struct QueueJobsRequest : TypedRequest {
     std::string queue = needed_text("queue");
     Text state = text("state");
+    Text with_key = text("with_key");
     Text message = text("message");
+    List messages = list("messages");
     Text after = text("after");
+    Number limit = number("limit");
+};
+struct QueueKeysRequest : TypedRequest {
+    std::string queue = needed_text("queue");
     Number limit = number("limit");
 };
 struct FindJobRequest : TypedRequest {
@@ -47,11 +58,13 @@ struct FindJobRequest : TypedRequest {
 struct RetryRequest : TypedRequest {
     std::string queue = needed_text("queue");
     List messages = list("messages");
+    Text with_key = text("with_key");
     bool now = flag("now");
 };
 struct CancelJobsRequest : TypedRequest {
     std::string queue = needed_text("queue");
-    Texts messages = needed_list("messages");
+    List messages = list("messages");
+    Text with_key = text("with_key");
     bool stop = flag("stop");
 };
 struct PurgeRequest : TypedRequest {
@@ -70,6 +83,7 @@ public:
 
     void list(const TypedRequest& request, Output& output);
     void list_jobs(const QueueJobsRequest& request, Output& output);
+    void list_keys(const QueueKeysRequest& request, Output& output);
     void find(const FindJobRequest& request, Output& output);
     void create(const CreateQueueRequest& request, Output& output);
     void set(const SetQueueRequest& request, Output& output);
@@ -90,6 +104,8 @@ private:
              Output& output, Describe describe);
     void change(const ApiRequest& request, const std::string& queue, JobCommand command,
                 const Result<JobQuery, const char*>& query, Output& output);
+    // Keys often name customers. nullopt: the caller may see them.
+    std::optional<ApiError> refuse_keys(const std::string& queue, const Caller& caller) const;
     void reply_when_saved(const ApiRequest& request, Output& output, api::Texts warnings = {});
     api::QueueJob describe(const ListedJob& job, const std::vector<RunningJob>& leases,
                            const Caller& caller) const;
@@ -102,6 +118,8 @@ private:
     const NodePort& node_;
     DurableQueues& queues_;
     MemberNames& names_;
+    // The changes of jobs, by their queues. Each has its JobCommand::progress until it ends.
+    std::multimap<std::string, std::weak_ptr<std::uint64_t>> changes_;
 };
 
 // The warning of a command that stops or removes work. `where` names hosts.

@@ -48,13 +48,30 @@ std::vector<JobId> running_for(const JobCommand& command, const Group& group, Wa
     return running;
 }
 
+// `ids`: of all running jobs. They are few, so they are looked up one by one.
+std::vector<ListedJob> list_running(JobStore& store, const JobQuery& query,
+                                    const std::vector<JobId>& ids) {
+    if (ids.empty()) return {};
+    std::vector<ListedJob> jobs = store.list({.ids = ids, .line = query.line});
+    std::erase_if(jobs, [&](const ListedJob& job) { return job.position <= query.after; });
+    std::ranges::sort(jobs, {}, &ListedJob::position);
+    return jobs;
+}
+
 // `running` is sorted. A parked job is running too, although the database has it as delayed.
 CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_t last_batch,
                         const std::vector<JobId>& running, WallTime now) {
     CommandStep step{last_batch != 0 ? last_batch : store.status().last_batch};
     const bool retries = command.verb == JobCommand::Verb::retry;
     const bool is_for_delayed = command.query.phase == JobPhase::delayed;
-    const std::vector<ListedJob> jobs = store.list(command.query);
+    // All running jobs go in one step, or further steps would find those that take their places.
+    const bool is_for_running = command.query.phase == JobPhase::running;
+    std::vector<ListedJob> jobs =
+        is_for_running ? list_running(store, command.query, running) : store.list(command.query);
+    if (command.query.ids.empty() && !is_for_running && jobs.size() == command.query.limit &&
+        jobs.back().position >> kJobIndexBits <= step.last_batch)
+        step.next = jobs.back().position;
+    std::ranges::sort(jobs, {}, &ListedJob::position);
     JobRanges changes;
     for (const ListedJob& job : jobs) {
         const bool is_parked = job.state.is_parked() && job.phase == JobPhase::delayed;
@@ -82,13 +99,15 @@ CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_
             step.running.push_back(job.id);
     }
     for (const JobRange& range : changes) retries ? store.apply(range) : store.cancel(range);
-    if (command.query.ids.empty() && jobs.size() == command.query.limit &&
-        jobs.back().position >> kJobIndexBits <= step.last_batch)
-        step.next = jobs.back().position;
     return step;
 }
 
-CommandResult list_page(JobStore& store, const JobQuery& query) {
+CommandResult list_page(JobStore& store, const JobQuery& query, const std::vector<JobId>& running) {
+    if (query.phase == JobPhase::running) {
+        CommandResult result{.jobs = list_running(store, query, running)};
+        result.jobs.resize(std::min<std::size_t>(result.jobs.size(), query.limit));
+        return result;
+    }
     CommandResult result{.jobs = store.list(query)};
     if (query.ids.size() == 1) result.batch = store.bytes_of(query.ids.front());
     if (query.ids.size() == 1 && result.jobs.empty()) result.end = store.end_of(query.ids.front());
@@ -96,13 +115,16 @@ CommandResult list_page(JobStore& store, const JobQuery& query) {
 }
 
 // Of a job that is done, a database knows by its key only when it was published.
-CommandResult find_by_keys(JobStore& store, const JobQuery& query) {
+CommandResult find_by_keys(JobStore& store, const JobCommand& command) {
+    std::set<crypto::Uid> keys;
+    if (!command.job_id.empty()) keys = store.keys_of(command.job_id);
+    for (const JobId& key : command.query.ids) keys.insert(key.uid);
     CommandResult result;
     JobQuery found;
-    for (const JobId& key : query.ids) {
-        if (const auto job = store.job_with_key(key.uid))
+    for (const crypto::Uid& key : keys) {
+        if (const auto job = store.job_with_key(key))
             found.ids.push_back(*job);
-        else if (const auto published_ms = store.key_used_at(key.uid))
+        else if (const auto published_ms = store.key_used_at(key))
             result.end = {JobEnd::How::done, std::max(result.end.at_ms, *published_ms)};
     }
     if (!found.ids.empty()) result.jobs = store.list(found);
@@ -129,9 +151,24 @@ void JobCommands::handle_result(const crypto::NodeId& sender, CommandResult resu
     if (!result.batch.empty()) note_job_from(sender, result.serial);
     const auto asked = asked_.find(result.serial);
     if (asked == asked_.end() || asked->second.holder != sender) return;
-    if (ask_further(asked->second, result)) return;
+    if (!result.keys && asked->second.command.is_beyond_0_6()) {
+        if (ask_next_holder(asked->second)) return;
+        result.problem =
+            "it runs hearsay 0.6.0, which cannot select jobs in this way; upgrade a holder of the "
+            "queue, or give the ids of the jobs";
+    } else if (ask_further(asked->second, result)) {
+        return;
+    }
     Asked done = std::move(asked_.extract(asked).mapped());
     done.on_result(done.best ? std::move(done.best) : std::move(result));
+}
+
+void JobCommands::handle_progress(const crypto::NodeId& sender, const CommandProgress& progress) {
+    const auto found = asked_.find(progress.serial);
+    if (found == asked_.end() || found->second.holder != sender) return;
+    Asked& asked = found->second;
+    asked.until = now_().monotonic + kChangePatience;
+    if (const auto& count = asked.command.progress) *count = std::max(*count, progress.count);
 }
 
 // Results take turns on a link, so a holder that sends jobs is busy and not silent. A list still
@@ -159,14 +196,19 @@ bool JobCommands::ask_further(Asked& asked, const CommandResult& result) {
         (!asked.best && (!result.jobs.empty() || !result.problem.empty())))
         return false;
     if (!asked.best || result.end.how > asked.best->end.how) asked.best = result;
+    return asked.best->end.how <= JobEnd::How::ended && ask_next_holder(asked);
+}
+
+bool JobCommands::ask_next_holder(Asked& asked) {
     asked.answered.insert(asked.holder);
     const auto next = std::ranges::find_if(holders_.all, [&](const Holders::Holder& one) {
         return one.is_able() && !asked.answered.contains(one.id);
     });
-    if (asked.best->end.how > JobEnd::How::ended || next == holders_.all.end()) return false;
+    if (next == holders_.all.end()) return false;
     asked.holder = next->id;
     asked.tries_left = 0;
-    asked.until = now_().monotonic + kListPatience;
+    asked.until =
+        now_().monotonic + (asked.command.changes_jobs() ? kChangePatience : kListPatience);
     send_(asked.holder, asked.command);
     return true;
 }
@@ -224,7 +266,7 @@ void JobCommands::give_up() {
 }
 
 void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& command, Instant now) {
-    if (command.query.ids.size() > kListMax || command.verb > JobCommand::Verb::find) return;
+    if (command.query.ids.size() > kListMax || command.verb > JobCommand::Verb::keys) return;
     if (command.changes_jobs()) {
         if (std::ranges::count(recent_, std::pair(sender, command.serial)) > 0) return;
         recent_.emplace_back(sender, command.serial);
@@ -236,11 +278,18 @@ void JobCommands::carry_out(const crypto::NodeId& sender, const JobCommand& comm
 }
 
 void JobCommands::list(const Pending& asked) {
-    JobQuery query = asked.command.query;
-    query.limit = std::min(query.limit, kListMax + 1);
-    const auto read = [query,
-                       finds = asked.command.verb == JobCommand::Verb::find](JobStore& store) {
-        return finds ? find_by_keys(store, query) : list_page(store, query);
+    JobCommand command = asked.command;
+    command.query.limit = std::min(command.query.limit, kListMax + 1);
+    const bool needs_running = group != nullptr && command.query.phase == JobPhase::running;
+    const auto read = [command, running = needs_running ? group->running_jobs()
+                                                        : std::vector<JobId>()](JobStore& store) {
+        if (command.verb == JobCommand::Verb::keys)
+            return CommandResult{.keys = ResultKeys{{}, store.longest_lines(command.query.limit)}};
+        CommandResult result = command.verb == JobCommand::Verb::find
+                                   ? find_by_keys(store, command)
+                                   : list_page(store, command.query, running);
+        for (ListedJob& job : result.jobs) result.keys->of_jobs.push_back(std::move(job.line));
+        return result;
     };
     database_.reserve(QueueDatabase::kReadBytesMax);
     database_.query(read, [this, asked](auto found) {
@@ -275,11 +324,14 @@ void JobCommands::add_leases(CommandResult& result) const {
 }
 
 // A retry of all jobs goes through the delayed ones first, and then through the failed ones. In the
-// other order it would meet again those that have failed once more.
+// other order it would meet again those that have failed once more. Keyed jobs are cancelled from
+// the newest backwards, as each step would otherwise let the next job of a key start.
 void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::uint64_t last_batch,
                          CommandResult result) {
     const bool retries_all = command.verb == JobCommand::Verb::retry && command.query.ids.empty();
     if (retries_all && last_batch == 0) command.query.phase = JobPhase::delayed;
+    if (command.verb == JobCommand::Verb::cancel && last_batch == 0)
+        command.query.is_backwards = database_.status().is_keyed;
     command.query.limit = kListMax;
     const WallTime now = now_().wall;
     auto take_step =
@@ -288,7 +340,9 @@ void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::
             JobStore& store) { return change_page(store, command, last_batch, running, now); };
     auto go_on = [this, sender, command, retries_all,
                   before = std::move(result)](std::optional<CommandStep> step) {
-        if (!step) return void(send_(sender, CommandResult{command.serial, database_.problem()}));
+        if (!step)
+            return void(
+                send_(sender, CommandResult{command.serial, database_.problem(), before.count}));
         // A job that was cancelled earlier may still run, and no database has it.
         const std::vector<JobId>& told =
             command.stops && !command.query.ids.empty() ? command.query.ids : step->running;
@@ -308,6 +362,7 @@ void JobCommands::change(const crypto::NodeId& sender, JobCommand command, std::
                 return void(send_(sender, std::move(sum)));
             rest.query.phase = JobPhase::failed;
         }
+        if (step->next != 0) send_(sender, CommandProgress{command.serial, sum.count});
         change(sender, std::move(rest), step->last_batch, std::move(sum));
     };
     database_.query(std::move(take_step), std::move(go_on));

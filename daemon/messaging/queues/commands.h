@@ -13,7 +13,8 @@ public:
     // A list is asked for again after this. Other commands are not, as they would count wrongly.
     static constexpr Duration kListPatience = std::chrono::seconds(3);
     static constexpr int kListTries = 3;
-    // For a million jobs on a slow disk.
+    // From one report of progress to the next. A holder of 0.6.0 sends none, and gets this time for
+    // a million jobs on a slow disk.
     static constexpr Duration kChangePatience = std::chrono::minutes(2);
 
     // A holder that is busy always lacks the newest batches. It waits as long for a silent holder.
@@ -34,6 +35,7 @@ public:
 
     void ask(const crypto::NodeId& holder, JobCommand command, OnResult on_result, Now now);
     void handle_result(const crypto::NodeId& sender, CommandResult result);
+    void handle_progress(const crypto::NodeId& sender, const CommandProgress& progress);
     // A change waits while this holder is filling, and for kCatchUpWait while it lacks batches, as
     // it would miss jobs.
     void serve(Instant now, Alarm& alarm);
@@ -78,6 +80,8 @@ private:
     void list_again_later(const Pending& asked);
     void note_job_from(const crypto::NodeId& holder, std::uint64_t answered_serial);
     bool ask_further(Asked& asked, const CommandResult& result);
+    // False: all holders that are able to have answered.
+    bool ask_next_holder(Asked& asked);
     void add_leases(CommandResult& result) const;
 
     const ApiClock& now_;

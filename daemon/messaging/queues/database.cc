@@ -107,10 +107,11 @@ void QueueDatabase::begin(Now now, bool does_chores) {
     needs_look_ = false;
     backlog_ = 0;
     begun_at_ = now.monotonic;
-    const auto work = [transaction, time = now.wall, role = twin_role_,
+    const auto work = [transaction, time = now.wall, role = twin_role_, max_jobs = max_jobs_,
                        is_keyed = is_keyed_](JobStore& store) {
         store.set_time(time);
         store.set_twin_role(role);
+        store.set_max_jobs(max_jobs);
         if (is_keyed) store.make_keyed();
         for (const JobRange& jobs : with_joined_confirmations(transaction->jobs)) store.apply(jobs);
         for (const auto& [id, failure] : transaction->failures) store.note_failure(id, failure);

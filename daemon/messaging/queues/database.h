@@ -52,6 +52,8 @@ public:
     void create();
     // This applies from the next transaction on.
     void set_twin_role(TwinRole role) { twin_role_ = role; }
+    // See JobStore::set_max_jobs().
+    void set_max_jobs(std::uint64_t count) { max_jobs_ = count; }
     // See JobStore::make_keyed().
     void make_keyed() { needs_look_ |= !std::exchange(is_keyed_, true); }
 
@@ -129,6 +131,7 @@ private:
     QueueDisk& disk_;
     QueueFile file_;
     TwinRole twin_role_ = TwinRole::alone;
+    std::uint64_t max_jobs_ = kNever;
     bool is_keyed_ = false;
     Transaction next_;
     std::vector<OnDone> on_done_;  // of next_

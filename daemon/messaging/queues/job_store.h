@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <functional>
+#include <set>
 
 #include "api/queues.h"
 #include "base/time.h"
@@ -47,6 +48,14 @@ struct BlockedLines {
     std::uint64_t count = 0;
     std::string key;
     JobId job;
+};
+
+struct LineLength {
+    std::string key;
+    std::uint64_t jobs = 0;   // without failed ones that have stepped aside
+    bool is_blocked = false;  // by a job that has failed for good
+
+    static void fields(auto& io, auto& self) { io(self.key, self.jobs, self.is_blocked); }
 };
 
 struct StoredJob {
@@ -129,13 +138,17 @@ struct JobChanges {
     }
 };
 
-enum class JobPhase : std::uint8_t { any, waiting, delayed, failed };
+// The last two only select jobs. Those that are `retrying` have had an attempt, and get another.
+// A database does not know which are `running`: see JobCommands.
+enum class JobPhase : std::uint8_t { any, waiting, delayed, failed, running, retrying };
 
 struct JobQuery {
     JobPhase phase = JobPhase::any;
     std::vector<JobId> ids{};  // none: all, by their position
     std::uint64_t after = 0;   // a position
     std::uint32_t limit = 0;
+    std::string line{};         // unless it is empty: only the jobs of this key
+    bool is_backwards = false;  // the newest first; `after` is then 0 for the first page
 
     static void fields(auto& io, auto& self) { io(self.phase, self.ids, self.after, self.limit); }
 };
@@ -149,6 +162,7 @@ struct ListedJob {
     JobPhase phase{};
     JobState state;
     JobFailure failure;
+    std::string line{};  // its key, if it has one
 
     static void fields(auto& io, auto& self) {
         io(self.id, self.position, self.publisher, self.created_ms, self.topic, self.phase,
@@ -203,8 +217,8 @@ struct UndecidedJobs {
 // All calls of one piece of work are one transaction. If one fails, the work ends there.
 class JobStore {
 public:
-    // Only so many ranges are remembered, and as many keys: the oldest are forgotten. A holder that
-    // was away for all that time may repeat their jobs.
+    // Only so many ranges are remembered: the oldest are forgotten. A holder that was away for all
+    // that time may repeat their jobs. At least as many job ids are remembered.
     static constexpr std::size_t kRememberedMax = 131'072;
     static constexpr Duration kKeyKeptFor = std::chrono::hours(24);
 
@@ -232,6 +246,8 @@ public:
     // The first call of each piece of work.
     virtual void set_time(WallTime now) = 0;
     virtual void set_twin_role(TwinRole role) = 0;
+    // The ids of so many done jobs are remembered for kKeyKeptFor.
+    virtual void set_max_jobs(std::uint64_t count) = 0;
     // This raises the version of the database, and cannot be undone.
     virtual void make_keyed() = 0;
 
@@ -261,10 +277,15 @@ public:
 
     // Finishes the jobs, or takes their state if it is newer. Unknown ones are ignored.
     virtual void apply(const JobRange& jobs) = 0;
-    // Finishes them for an operator.
+    // Finishes them for an operator, and the twins of them that it has seen.
     virtual void cancel(const JobRange& jobs) = 0;
     virtual void note_failure(const JobId& id, const JobFailure& failure) = 0;
+    // Of the used job ids, they have only the newest kRememberedMax or so.
     virtual JobChanges changes(std::uint64_t after) = 0;
+    // Adds a few of the other ids to the result of changes(after), if that is the last page.
+    // `until` is what the previous call has returned, which is 0 if no id is left to send.
+    virtual std::uint64_t add_older_ids(std::uint64_t after, std::uint64_t until,
+                                        JobChanges& changes) = 0;
     virtual void merge(const JobChanges& changes) = 0;
 
     // A page of the due jobs on wanted topics, from behind that place. Of the jobs of one key only
@@ -280,6 +301,11 @@ public:
     virtual api::Entries<std::uint64_t> causes() = 0;
     virtual Retries retries() = 0;
     virtual std::optional<BlockedLines> blocked_lines() = 0;
+    // So many of the longest lines and as many blocked ones, the longest first.
+    virtual std::vector<LineLength> longest_lines(std::uint64_t limit) = 0;
+    // Each StoredJob::key that an open job with this id may have, whatever its topic. They also
+    // cover the topics of most jobs that were done since the database was opened.
+    virtual std::set<crypto::Uid> keys_of(std::string_view job_id) = 0;
     virtual JobEnd end_of(const JobId& id) = 0;
     // The open job with this StoredJob::key.
     virtual std::optional<JobId> job_with_key(const crypto::Uid& key) = 0;

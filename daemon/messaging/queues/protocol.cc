@@ -27,6 +27,17 @@ private:
         put(failure.error);
         if (!failure.error.empty()) put(failure.host);
     }
+    // A holder of 0.6.0 ignores what follows the fields that it knows, and would take the jobs of
+    // one key for all jobs. So a harmless command stands in those fields, and the real one follows.
+    void put(const JobCommand& command) {
+        const bool has_new_phase = command.query.phase > JobPhase::failed;
+        JobCommand first = command.is_beyond_0_6() ? JobCommand{command.serial} : command;
+        if (has_new_phase) first.query.phase = JobPhase::any;
+        JobCommand::fields(*this, first);
+        if (!command.is_beyond_0_6() && !has_new_phase && command.job_id.empty()) return;
+        JobCommand::fields(*this, command);
+        (*this)(command.query.line, command.job_id);
+    }
     void put(const std::string& text) { put_bytes(bytes_of(text)); }
     void put(const Bytes& bytes) { put_bytes(bytes); }
     void put_bytes(ByteView bytes) {
@@ -64,6 +75,7 @@ public:
         if (!reader_.at_end()) (take(fields), ...);
     }
     void tail(auto& field) {
+        field.reset();
         if (ok() && !reader_.at_end()) take(field.emplace());
     }
     bool ok() const { return is_valid_ && reader_.ok(); }
@@ -83,6 +95,13 @@ private:
         take(failure.error);
         failure.error = error_line(failure.error);
         if (!failure.error.empty()) take(failure.host);
+    }
+    void take(JobCommand& command) {
+        JobCommand::fields(*this, command);
+        if (!ok() || reader_.at_end()) return;
+        command = {};
+        JobCommand::fields(*this, command);
+        (*this)(command.query.line, command.job_id);
     }
     void take(std::string& text) { text = text_of(reader_.bytes(reader_.u32())); }
     void take(Bytes& bytes) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <memory>
 #include <variant>
 
 #include "daemon/messaging/queues/job_store.h"
@@ -101,16 +102,25 @@ struct JobPage {
 
 // What an operator wants of a holder.
 struct JobCommand {
-    // With `find`, each uid in `query.ids` is a StoredJob::key.
-    enum class Verb : std::uint8_t { list, retry, cancel, find };
+    // With `find`, each uid in `query.ids` is a StoredJob::key. `keys` asks for the longest lines.
+    enum class Verb : std::uint8_t { list, retry, cancel, find, keys };
 
     std::uint64_t serial = 0;
     Verb verb{};
     JobQuery query{};
     bool is_now = false;  // of a retry: also the jobs that wait for their next attempt
     bool stops = false;   // of a cancellation: the workers of running jobs are told
+    std::string job_id{};  // of `find`: this id is also looked for on all topics
+    // It stays with the host that asks, which keeps in it how many jobs have been changed so far.
+    std::shared_ptr<std::uint64_t> progress{};
 
     bool changes_jobs() const { return verb == Verb::retry || verb == Verb::cancel; }
+    // Whether a holder of 0.6.0 would misread it. It is sent so that such a holder lists nothing.
+    // For a list of running or retrying jobs it lists all jobs, of which the asker picks those.
+    bool is_beyond_0_6() const {
+        return verb == Verb::keys || !query.line.empty() ||
+               (query.phase > JobPhase::failed && changes_jobs());
+    }
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.verb, self.query);
@@ -130,6 +140,21 @@ struct RunningJob {
     }
 };
 
+// A change has got so far, and goes on.
+struct CommandProgress {
+    std::uint64_t serial = 0;
+    std::uint64_t count = 0;
+
+    static void fields(auto& io, auto& self) { io(self.serial, self.count); }
+};
+
+struct ResultKeys {
+    std::vector<std::string> of_jobs{};  // one for each of CommandResult::jobs
+    std::vector<LineLength> longest{};
+
+    static void fields(auto& io, auto& self) { io(self.of_jobs, self.longest); }
+};
+
 struct CommandResult {
     std::uint64_t serial = 0;
     std::string problem{};    // empty: it is done
@@ -140,10 +165,12 @@ struct CommandResult {
     std::uint64_t running = 0;         // among the jobs that it has cancelled
     std::uint64_t delayed = 0;         // jobs that a retry has left to wait for their next attempt
     JobEnd end{};                      // if one job was asked for, and it is not there
+    std::optional<ResultKeys> keys = ResultKeys{};  // only a holder of 0.6.0 sends none
 
     static void fields(auto& io, auto& self) {
         io(self.serial, self.problem, self.count, self.jobs, self.batch);
         io.appended(self.leases, self.running, self.delayed, self.end);
+        io.tail(self.keys);
     }
 };
 
@@ -171,7 +198,7 @@ struct StampAnswer {
 
 struct QueueMessage {
     using Body = std::variant<SyncPage, SyncAck, JobRead, JobPage, JobCommand, CommandResult,
-                              JobRefused, StampQuestion, StampAnswer>;
+                              JobRefused, StampQuestion, StampAnswer, CommandProgress>;
 
     std::string queue;
     // Of the sender's record, which tell a queue from an earlier one of its name.

@@ -52,6 +52,13 @@ def find_order(serial, topic, job_id):
     return struct.pack("<QBB", serial, 3, 0) + counted([key + struct.pack("<I", 0)]) + struct.pack("<QI??", 0, 0, 0, 0)
 
 
+def cancel_order(serial, key):
+    """Cancels the jobs of one key. An order to list nothing comes first, for holders of 0.6.0."""
+    def order(verb):
+        return struct.pack("<QBB", serial, verb, 0) + counted([]) + struct.pack("<QI??", 0, 0, 0, 0)
+    return order(0) + order(2) + text(key) + text(b"")
+
+
 def update_after_grant(member, serial, granted_ago_ms):
     """An update without members asked, answers, claims, states, failures, echoes, leases, stops or a cut."""
     return struct.pack("<BBQQQ", 1, 0, member, serial, 0) + struct.pack("<HHBIHBHIHI", *[0] * 9, granted_ago_ms)

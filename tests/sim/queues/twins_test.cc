@@ -269,6 +269,36 @@ TEST_CASE("a duplicate that a holder names after the reply does not come back", 
     CHECK(queue.work_off().empty());
 }
 
+TEST_CASE("a duplicate of a cancelled job does not come back with the flood", "[sim][twins]") {
+    FreedId queue;
+    const bool was_down = GENERATE(false, true);
+    if (was_down) queue.hosts.stop_and_wait(2);
+    queue.publish(0);
+    CHECK(queue.publish(GENERATE(0U, 1U, 3U)).is_duplicate);
+    queue.purge(GENERATE(0U, 1U));
+    if (!was_down) queue.hosts.stop_and_wait(2);
+    CHECK(queue.work_off().empty());
+}
+
+TEST_CASE("a cancellation ends the twins that all hosts have published at once", "[sim][twins]") {
+    TwinQueue queue(4);
+    for (std::size_t round = 0; round < 20; ++round) {
+        queue.publish_everywhere(std::to_string(round));
+        REQUIRE(queue.network.run_until(
+            [&] {
+                return std::ranges::all_of(queue.hosts.jobs, [](const QueueHosts::Job& job) {
+                    return job.answered.has_value();
+                });
+            },
+            10s));
+        queue.hosts.command(round % 4, {.verb = host::JobCommand::Verb::cancel});
+    }
+    queue.add_workers();
+    queue.network.run_for(20s);
+    CHECK(queue.workers.count_starts() == 0);
+    queue.check_stored(0, 0);
+}
+
 TEST_CASE("one of the twins that a host has stored without any holder runs", "[sim][twins]") {
     FreedId queue;
     queue.leave_one_holder();

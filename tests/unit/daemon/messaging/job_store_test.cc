@@ -2,6 +2,7 @@
 #include <set>
 
 #include "daemon/job_store/job_files.h"
+#include "daemon/messaging/queues/job_batch.h"
 #include "tests/catch.h"
 #include "tests/support/temporary_folder.h"
 #include "tests/unit/daemon/gossip/ground.h"
@@ -175,6 +176,67 @@ TEST_CASE("two hosts that get twins in opposite orders keep the same one") {
     stores[1].set_time({later.created_ms});
     for (const std::size_t to : {1U, 0U}) stores.at(to).learn_from(stores.at(1 - to));
     for (MemoryStore& store : stores) CHECK(store.jobs().size() == (is_next_day ? 1 : 0));
+}
+
+JobBatch batch_with_id(std::uint64_t seq, std::uint64_t id) {
+    JobBatch batch = batch_of(seq, 1);
+    batch.jobs.front().key = key_of_job_id("jobs", std::to_string(id));
+    return batch;
+}
+
+TEST_CASE("a store that keeps twins lists only the one that is no duplicate") {
+    MemoryStore store;
+    store.set_twin_role(TwinRole::abstaining);
+    const std::array twins{batch_with_id(2, 17), batch_with_id(1, 17)};
+    for (const JobBatch& twin : twins) store.add(twin);
+    REQUIRE(store.is_twin(twins[1], twins[1].jobs.front()));
+    CHECK(store.status().counts.jobs() == 2);
+    CHECK(store.jobs() == std::map<JobId, std::uint32_t>{{{twins[0].uid, 0}, 0}});
+}
+
+TEST_CASE("a cancellation ends the twins that its store has seen, and no later job") {
+    std::array<MemoryStore, 2> stores;
+    stores[0].add(batch_with_id(1, 17));
+    stores[0].add(batch_with_id(2, 17));
+    stores[1].add(batch_with_id(1, 17));
+    stores[0].cancel(done(batch_of(1, 1), 0));
+    // The second store has not heard of the cancellation, and drops the next job at first.
+    for (MemoryStore& store : stores) store.add(batch_with_id(3, 17));
+    for (const std::size_t to : {1U, 0U}) stores.at(to).merge(stores.at(1 - to).changes(0));
+    for (MemoryStore& store : stores) {
+        for (const std::uint64_t seq : {2U, 3U}) store.add(batch_with_id(seq, 17));
+        CHECK(store.jobs() == std::map<JobId, std::uint32_t>{{{batch_of(3, 1).uid, 0}, 0}});
+    }
+}
+
+TEST_CASE("a store remembers as many ids as its queue may have jobs, for a day") {
+    constexpr std::uint64_t kDone = 6000;
+    MemoryStore store(8);
+    for (std::uint64_t seq = 1; seq <= kDone; ++seq) {
+        store.add(batch_with_id(seq, seq));
+        store.apply(done(batch_of(seq, 1), 0));
+    }
+    const auto remembers = [](MemoryStore& one, std::uint64_t id) {
+        return one.key_used_at(key_of_job_id("jobs", std::to_string(id))).has_value();
+    };
+    const bool is_next_day = GENERATE(false, true);
+    const std::uint64_t now_ms = kStoreTimeMs + (is_next_day ? 86'400'000 + 5000 : kDone);
+    store.set_time({now_ms});
+    store.set_max_jobs(3000);
+    while (store.status().chores_ms <= now_ms) store.do_chores();
+    const std::uint64_t oldest = is_next_day ? 5001 : 3001;
+    CHECK_FALSE(remembers(store, oldest - 1));
+    CHECK(remembers(store, oldest));
+
+    // Another holder has compared after one page, and gets the older ids afterwards.
+    MemoryStore other;
+    JobChanges page = store.changes(0);
+    CHECK((page.is_last && page.keys.size() == 8));
+    for (std::uint64_t older = store.add_older_ids(0, 0, page); other.merge(page), older > 0;) {
+        const std::uint64_t after = page.end;
+        older = store.add_older_ids(after, older, page = store.changes(after));
+    }
+    for (std::uint64_t id = oldest; id <= kDone; ++id) REQUIRE(remembers(other, id));
 }
 
 struct StoreFolder {

@@ -39,6 +39,8 @@ TEST_CASE("golden: a keyed queue adds to the messages of queues, and a plain one
          JobPage{5, 6, 0, 9, {}, {{job, {}, "jobs/a", host, kCreatedMs}}, std::vector{line}}},
         {"question", StampQuestion{5}},
         {"answer", StampAnswer{5, 8, kStamp}},
+        {"cancel.key", JobCommand{5, JobCommand::Verb::cancel, {.line = "account 17"}}},
+        {"progress", CommandProgress{5, 1000}},
         {"find",
          JobCommand{5, JobCommand::Verb::find, {.ids = {{key_of_job_id("jobs/a", "order-17")}}}}}};
     for (const auto& [name, body] : bodies) {
@@ -52,6 +54,21 @@ TEST_CASE("golden: a keyed queue adds to the messages of queues, and a plain one
     ByteWriter writer(ranges);
     write_jobs(writer, {{job, 1, kNever, {1, JobStatus::held, 4, 1}, line}});
     CHECK(ranges == queue_key_vector("ranges"));
+}
+
+TEST_CASE("a holder of 0.6.0 takes a command that it would misread for an empty list") {
+    using Verb = JobCommand::Verb;
+    const Bytes harmless = encode_queue_message({"work", 1, 0, JobCommand{5, Verb::list}});
+    for (const JobCommand& command : {JobCommand{5, Verb::cancel, {.line = "k"}},
+                                      JobCommand{5, Verb::retry, {.line = "k"}, true},
+                                      JobCommand{5, Verb::list, {.limit = 9, .line = "k"}},
+                                      JobCommand{5, Verb::cancel, {JobPhase::running}},
+                                      JobCommand{5, Verb::keys, {.limit = 9}}}) {
+        Bytes bytes = encode_queue_message({"work", 1, 0, command});
+        REQUIRE(bytes.size() > harmless.size());
+        bytes.resize(harmless.size());
+        CHECK(bytes == harmless);
+    }
 }
 
 TEST_CASE("golden: an update of a queue with a rate tells the time since the last grant") {
