@@ -1,6 +1,7 @@
 // `queue`: its verbs, and those of them that change something.
 #include <algorithm>
 #include <cstdio>
+#include <set>
 #include <thread>
 
 #include "api/queues.h"
@@ -9,6 +10,7 @@
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "client/handle.h"
 #include "config/text/glob.h"
 
 namespace hearsay::client {
@@ -18,6 +20,7 @@ using Clock = std::chrono::steady_clock;
 
 constexpr std::size_t kJobIdsPerRequest = 1000;  // of 43 bytes, in a line of 64 KiB
 constexpr Milliseconds kRetirePause{200};
+constexpr std::chrono::seconds kProgressPause{5};
 
 struct QueueOptions : QueueView {
     std::vector<std::string> topics;
@@ -207,6 +210,57 @@ void delete_queue(const Globals& globals, const QueueOptions& options) {
     if (options.is_json) print_json(reply);
 }
 
+// The library calls this every two seconds of a long change. The visit's own connection waits for
+// the result, so a second one asks.
+void show_progress(const Globals& globals, Visit& visit, const std::string& queue) {
+    visit.client().get()->on_held = [&globals, &queue,
+                                     tell_at = Clock::now()](const std::string&) mutable {
+        if (Clock::now() < tell_at) return;
+        tell_at = Clock::now() + kProgressPause;
+        try {
+            Visit second(globals);
+            if (const auto count = find_queue(second, queue).changed_so_far)
+                advise(jobs_text(*count) +
+                       " so far; this goes on even if you interrupt the command...\n");
+        } catch (const Stop&) {
+            return;  // the change itself will say what has gone wrong
+        }
+    };
+}
+
+std::vector<std::vector<std::string>> in_requests(const std::vector<std::string>& ids) {
+    std::vector<std::vector<std::string>> parts;
+    for (const std::string& id : ids) {
+        if (parts.empty() || parts.back().size() == kJobIdsPerRequest) parts.emplace_back();
+        parts.back().push_back(id);
+    }
+    return parts;
+}
+
+// A job that is known to have ended is no slip: workers go on while an operator types.
+void refuse_unknown_ids(Visit& visit, const std::string& queue,
+                        const std::vector<std::string>& ids) try {
+    std::set<std::string> open;
+    for (const std::vector<std::string>& part : in_requests(ids))
+        for (api::QueueJob& job :
+             visit.ask<api::QueueJobs>({{"queue", queue}, {"messages", part}}).jobs)
+            open.insert(std::move(job.id));
+    for (const std::string& id : ids) {
+        try {
+            if (!open.contains(id)) visit.ask("queue.jobs", {{"queue", queue}, {"message", id}});
+        } catch (Stop& stop) {
+            if (visit.client().last_code() == "no_such_message" &&
+                Json::parse(visit.client().get()->reply).value("outcome", "unknown") != "unknown")
+                continue;
+            stop.text.insert(0, printable(id).append(": "));
+            throw;
+        }
+    }
+} catch (Stop& stop) {
+    stop.text.insert(0, "nothing was changed: ");
+    throw;
+}
+
 // Without ids the operation is for all jobs that it applies to.
 void change_jobs(const Globals& globals, const QueueOptions& options, const char* op,
                  const char* done) {
@@ -215,19 +269,23 @@ void change_jobs(const Globals& globals, const QueueOptions& options, const char
     ids.erase(std::unique(ids.begin(), ids.end()), ids.end());
     Visit visit(globals);
     if (options.job_id) ids = {find_job(visit, options)};
+    if (ids.size() > 1) refuse_unknown_ids(visit, options.queue, ids);
     Json request{{"queue", options.queue}};
+    if (options.job_key) request["with_key"] = *options.job_key;
     if (options.is_now) request["now"] = true;
     if (options.stops) request["stop"] = true;
+    show_progress(globals, visit, options.queue);
     ChangedJobs changed;
-    auto next = ids.begin();
-    do {
-        const auto first = next;
-        next += std::min<std::ptrdiff_t>(kJobIdsPerRequest, ids.end() - next);
-        if (!ids.empty()) request["messages"] = std::vector(first, next);
+    if (ids.empty()) changed.add(visit.ask(op, request));
+    for (const std::vector<std::string>& part : in_requests(ids)) {
+        request["messages"] = part;
         changed.add(visit.ask(op, request));
-    } while (next != ids.end());
+    }
     tell_changed(options, changed, done);
     advise_of_overlap(visit, options, changed);
+    if (options.job_key && changed.count == 0)
+        throw Stop{kExitRefused, "no job with this key was changed; `hearsay queue show " +
+                                     printable(options.queue) + "` lists the keys"};
     if (changed.count >= ids.size()) return;
     const std::string rest = jobs_text(ids.size() - changed.count);
     if (options.stops)
@@ -242,7 +300,7 @@ void retry_jobs(const Globals& globals, const QueueOptions& options) {
 }
 
 void cancel_jobs(const Globals& globals, const QueueOptions& options) {
-    if (options.jobs.empty() && !options.job_id) throw CLI::RequiredError("ID");
+    if (options.jobs.empty() && !options.job_id && !options.job_key) throw CLI::RequiredError("ID");
     change_jobs(globals, options, "queue.cancel", "Cancelled");
 }
 
@@ -256,12 +314,8 @@ void purge_queue(const Globals& globals, const QueueOptions& options) {
     if (!options.state.empty()) request["state"] = options.state;
     ChangedJobs changed;
     Visit visit(globals);
-    if (options.state == "running")  // the daemon knows these jobs as waiting
-        for (const std::string& id : running_job_ids(visit, options.queue))
-            changed.add(visit.ask("queue.cancel",
-                                  {{"queue", options.queue}, {"messages", Json::array({id})}}));
-    else
-        changed.add(visit.ask("queue.purge", request));
+    show_progress(globals, visit, options.queue);
+    changed.add(visit.ask("queue.purge", request));
     tell_changed(options, changed, "Deleted");
     advise_of_overlap(visit, options, changed);
 }
@@ -280,7 +334,7 @@ void retire_host(const Globals& globals, const QueueOptions& options) {
                                          jobs_text(left) + "; run this again"};
         if (Clock::now() < tell_at) continue;
         advise("Handing over " + jobs_text(left) + "...\n");
-        tell_at = Clock::now() + std::chrono::seconds(5);
+        tell_at = Clock::now() + kProgressPause;
     }
     if (options.is_json) return print_json({{"retired", !options.is_undo}});
     std::puts(options.is_undo ? "This host can hold queues again."
@@ -318,16 +372,22 @@ struct QueueVerb {
             return id.empty() ? "it is empty; give an id that `hearsay queue show` lists" : "";
         });
     }
-    CLI::Option* add_job_id(CLI::Option* ids, const char* help) const {
+    // Returns the option --job-id.
+    CLI::Option* add_selectors(CLI::Option* ids, const char* id_help, const char* key_help) const {
         CLI::Option* const job_id =
-            app.add_option("--job-id", options.job_id, help)
+            app.add_option("--job-id", options.job_id, id_help)
                 ->check([](const std::string& id) { return id.empty() ? "it is empty" : ""; })
                 ->type_name("ID")
                 ->excludes(ids);
-        app.add_option("--topic", options.topic,
-                       "Topic of the job with that --job-id; needed if the queue's topics have a *")
+        app.add_option(
+               "--topic", options.topic,
+               "Topic of the job with that --job-id; needed if jobs on several topics have the id")
             ->type_name("TOPIC")
             ->needs(job_id);
+        app.add_option("--job-key", options.job_key, key_help)
+            ->check([](const std::string& key) { return key.empty() ? "it is empty" : ""; })
+            ->type_name("KEY")
+            ->excludes(ids, job_id);
         return job_id;
     }
 };
@@ -344,13 +404,17 @@ void add_show_options(const QueueVerb& verb) {
     CLI::Option* const id = verb.add_ids(
         verb.options.job, "Show only the job with this id, with its last error and its payload");
     CLI::Option* const job_id =
-        verb.add_job_id(id, "Show only the job that was published with this --job-id");
+        verb.add_selectors(id, "Show only the job that was published with this --job-id",
+                           "List only the jobs with this key");
     verb.add_state(
             "List only the jobs in this state. A job that has failed is delayed until its next "
             "attempt, and counts as failed only after its last one. Waiting jobs include the "
             "running ones")
         ->excludes(id, job_id);
-    verb.app.add_option("--limit", verb.options.limit, "List at most N jobs (default: 20)")
+    verb.app
+        .add_option(
+            "--limit", verb.options.limit,
+            "List at most N jobs, N blocked keys and N keys with the most jobs (default: 20)")
         ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{1} << 53))
         ->type_name("N")
         ->excludes(id, job_id);
@@ -440,11 +504,12 @@ void add_queue(CLI::App& app, Globals& globals) {
     deleting.app.add_flag("--yes", deleting.options.is_sure,
                           "Confirm that the queue is deleted even if it has jobs");
     const QueueVerb retrying = add("retry", "Run failed jobs again", retry_jobs).named();
-    retrying.add_job_id(
+    retrying.add_selectors(
         retrying.add_ids(retrying.options.jobs,
                          "Ids of the jobs to run again, as `hearsay queue show` lists them "
                          "(default: all failed jobs)"),
-        "Run the job again that was published with this --job-id");
+        "Run the job again that was published with this --job-id",
+        "Run the failed jobs with this key again");
     retrying.app.add_flag(
         "--now", retrying.options.is_now,
         "Also run the delayed jobs that wait for their next attempt, without that wait");
@@ -453,11 +518,11 @@ void add_queue(CLI::App& app, Globals& globals) {
     releasing.app
         .add_option("HOST", releasing.options.publisher, "Banned host that has published the jobs")
         ->required();
-    const QueueVerb cancelling = add("cancel", "Delete jobs by id", cancel_jobs).named();
-    cancelling.add_job_id(
+    const QueueVerb cancelling = add("cancel", "Delete jobs by id or by key", cancel_jobs).named();
+    cancelling.add_selectors(
         cancelling.add_ids(cancelling.options.jobs,
                            "Ids of the jobs to delete, as `hearsay queue show` lists them"),
-        "Delete the job that was published with this --job-id");
+        "Delete the job that was published with this --job-id", "Delete all jobs with this key");
     cancelling.app.add_flag("--stop", cancelling.options.stops,
                             "Also end the command or handler of a cancelled job that is running");
     const QueueVerb purging = add("purge", "Delete all jobs of a queue", purge_queue).named();

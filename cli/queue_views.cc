@@ -14,7 +14,6 @@ namespace hearsay::client {
 namespace {
 
 constexpr std::uint64_t kJobsPerPage = 1000;  // the daemon's most
-constexpr int kRunningPagesMax = 100;         // so that a large backlog is not read whole; a guess
 
 void print_detail(const char* name, const std::string& value) {
     if (!value.empty()) std::printf("%-10s %s\n", name, value.c_str());
@@ -121,6 +120,7 @@ api::QueueJobs jobs_of(Visit& visit, const QueueView& view) {
     api::QueueJobs all;
     Json request{{"queue", view.queue}};
     if (!view.state.empty()) request["state"] = view.state;
+    if (view.job_key) request["with_key"] = *view.job_key;
     while (all.jobs.size() < view.limit) {
         request["limit"] = std::min<std::uint64_t>(view.limit - all.jobs.size(), kJobsPerPage);
         const auto page = visit.ask<api::QueueJobs>(request);
@@ -131,27 +131,26 @@ api::QueueJobs jobs_of(Visit& visit, const QueueView& view) {
     return all;
 }
 
-// A holder knows a running job as a waiting one with a lease. Jobs start oldest first, so the
-// search ends with the first page that has none after some were found. The count of running jobs
-// is up to two seconds old, and only says whether it is worth looking beyond the first page.
-api::QueueJobs running_jobs_of(Visit& visit, const api::Queue& queue, std::uint64_t limit) {
-    api::QueueJobs all;
-    Json request{{"queue", queue.name}, {"state", "waiting"}, {"limit", kJobsPerPage}};
-    for (int pages = 0; pages < kRunningPagesMax && limit > 0; ++pages) {
-        const auto page = visit.ask<api::QueueJobs>(request);
-        const std::size_t before = all.jobs.size();
-        std::ranges::copy_if(page.jobs, std::back_inserter(all.jobs),
-                             [](const api::QueueJob& job) { return job.lease.has_value(); });
-        if (all.jobs.size() > limit) {
-            all.jobs.resize(limit);
-            all.next = all.jobs.back().id;
-            break;
-        }
-        const bool is_past = all.jobs.size() == before && (before > 0 || queue.running == 0);
-        request["after"] = all.next = is_past ? "" : page.next;
-        if (all.next.empty()) break;
-    }
-    return all;
+// nullopt: they are not known. The rest of the queue can be shown all the same.
+std::optional<api::QueueKeys> ask_for_keys(Visit& visit, const api::Queue& queue,
+                                           const QueueView& view) try {
+    if (!queue.is_keyed || view.job_key || !view.state.empty() || view.limit == 0)
+        return std::nullopt;
+    return visit.ask<api::QueueKeys>(
+        {{"queue", view.queue}, {"limit", std::min(view.limit, kJobsPerPage)}});
+} catch (const Stop& stop) {
+    if (stop.exit_code != kExitRefused) throw;
+    advise("The keys are not shown: " + stop.text + ".\n");
+    return std::nullopt;
+}
+
+void print_keys(const api::QueueKeys& listed, const Painter& paint) {
+    Table table({"KEY", "JOBS", "STATE"});
+    table.right_align(1);
+    for (const api::QueueKey& key : listed.keys)
+        table.row(
+            {printable(key.key), std::to_string(key.jobs), key.is_blocked ? "blocked" : "ok"});
+    if (!table.empty()) std::printf("\n%s", table.text(paint).c_str());
 }
 
 // A job that keeps failing is delayed for about a day before it counts as failed.
@@ -161,13 +160,23 @@ void tell_of_delayed_jobs(const api::Queue& queue) {
            printable(queue.name) + " --state delayed\n");
 }
 
-void print_jobs(const api::QueueJobs& listed, const Painter& paint) {
-    Table table({"ID", "TOPIC", "STATE", "ATTEMPTS", "PUBLISHED", "LAST ERROR"});
+void print_jobs(const api::QueueJobs& listed, bool is_keyed, const Painter& paint) {
+    std::vector<std::string> heads{"ID", "TOPIC", "STATE", "ATTEMPTS", "PUBLISHED", "LAST ERROR"};
+    if (is_keyed) heads.insert(heads.end() - 1, "KEY");
+    Table table(heads);
     table.right_align(3);
-    for (const api::QueueJob& job : listed.jobs)
-        table.row({printable(job.id), printable(job.topic), job_state_text(job),
-                   std::to_string(job.attempts), job_time_text(job.created_ms),
-                   printable(job.host.empty() ? job.error : job.host + ": " + job.error)});
+    for (const api::QueueJob& job : listed.jobs) {
+        std::vector<std::string> cells{
+            printable(job.id),
+            printable(job.topic),
+            job_state_text(job),
+            std::to_string(job.attempts),
+            job_time_text(job.created_ms),
+            printable(job.host.empty() ? job.error : job.host + ": " + job.error)};
+        if (is_keyed)
+            cells.insert(cells.end() - 1, job.job_key.empty() ? "-" : printable(job.job_key));
+        table.row(std::move(cells));
+    }
     if (!table.empty()) std::printf("\n%s", table.text(paint).c_str());
     const char* gap = "\n";
     for (const api::QueueJob& job : listed.jobs)
@@ -240,25 +249,20 @@ void show_queue(const Globals& globals, const QueueView& view) {
     const api::Queue queue = find_queue(visit, view.queue);
     // First, so that it says who the holders are if none of them answers.
     if (!view.is_json) print_queue(queue);
-    const api::QueueJobs listed =
-        view.state == "running" ? running_jobs_of(visit, queue, view.limit) : jobs_of(visit, view);
+    const api::QueueJobs listed = jobs_of(visit, view);
+    const std::optional<api::QueueKeys> keys = ask_for_keys(visit, queue, view);
     if (!view.is_json) {
-        print_jobs(listed, globals.paint);
-        if (view.state == "failed" && listed.jobs.empty() && view.limit > 0)
+        if (keys) print_keys(*keys, globals.paint);
+        print_jobs(listed, queue.is_keyed, globals.paint);
+        if (view.state == "failed" && listed.jobs.empty() && view.limit > 0 && !view.job_key)
             tell_of_delayed_jobs(queue);
         return;
     }
     Json all = Json::parse(queue.json);
     all["jobs"] = sources_of(listed.jobs);
     all["more"] = !listed.next.empty();
+    if (keys) all["keys"] = sources_of(keys->keys);
     print_json(all);
-}
-
-std::vector<std::string> running_job_ids(Visit& visit, const std::string& queue) {
-    std::vector<std::string> ids;
-    const api::QueueJobs running = running_jobs_of(visit, find_queue(visit, queue), UINT64_MAX);
-    for (const api::QueueJob& job : running.jobs) ids.push_back(job.id);
-    return ids;
 }
 
 std::string find_job(Visit& visit, const QueueView& view) try {

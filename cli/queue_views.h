@@ -13,6 +13,7 @@ struct QueueView {
     std::string queue;
     std::string job;    // its id; empty: all
     std::string state;  // of the jobs to list; empty: any
+    std::optional<std::string> job_key;  // likewise
     std::uint64_t limit = 20;
     // Instead of `job`: the id that its publisher has given it.
     std::optional<std::string> job_id;
@@ -30,8 +31,5 @@ void show_job(const Globals& globals, const QueueView& view);
 
 // The id of the message of the job with `view.job_id`. Throws Stop if the queue has no such job.
 std::string find_job(Visit& visit, const QueueView& view);
-
-// The jobs that `queue show --state running` lists.
-std::vector<std::string> running_job_ids(Visit& visit, const std::string& queue);
 
 }  // namespace hearsay::client

@@ -328,13 +328,17 @@ def _connect_within(path: str, patience: float) -> _Connection:
         time.sleep(_RETRY_PAUSE)
 
 
-def _holds_back(path: str) -> bool:
-    """A daemon that holds messages back is as silent as one that hangs, so it is asked on a second connection."""
+def _probe(path: str) -> dict[str, Any] | None:
+    """The daemon's status, or None if it does not answer. A daemon that holds messages back, or changes many jobs, is
+    as silent as one that hangs, so it is asked on a second connection."""
     try:
-        status = _ask_all(path, [{"op": "status", "id": "held"}], _PROBE_TIMEOUT)["held"]
+        return _ask_all(path, [{"op": "status", "id": "held"}], _PROBE_TIMEOUT)["held"]
     except Error:
-        return False
-    waiting = status.get("waiting", {})
+        return None
+
+
+def _holds_back(path: str) -> bool:
+    waiting = (_probe(path) or {}).get("waiting", {})
     return bool(waiting.get("for") or waiting.get("topics"))
 
 

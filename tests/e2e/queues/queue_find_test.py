@@ -42,7 +42,8 @@ class Find(JobsCase):
 
     def test_the_topic_is_needed_only_where_the_id_does_not_say_enough(self):
         a, = self.queue_network("a")
-        self.assertIn("--topic", self.queue(a, "show", "work", "--job-id", "one", code=1))
+        self.assertIn("no job with this id", self.queue(a, "show", "work", "--job-id", "one", code=1))
+        publish(a, [0], topic="jobs/old", job_id="old")
         self.queue(a, "set", "work", "mail", "sms", "--yes")
         job = publish(a, [1], topic="sms", job_id="one")["messages"][0]
         found = a.call("queue.find", queue="work", job_id="one")
@@ -51,7 +52,20 @@ class Find(JobsCase):
         self.assertRegex(self.queue(a, "cancel", "work", "--job-id", "one", code=1), "mail, sms .*--topic")
         self.assertIn("takes only mail, sms", self.queue(a, "show", "work", "--job-id", "one", "--topic", "x", code=1))
         self.queue(a, "set", "work", "mail", "--yes")
+        self.assertEqual(self.queue(a, "show", "work", "--job-id", "old", "--raw"), "0")
         self.assertEqual(a.call("queue.find", queue="work", job_id="one", topic="sms")["message"], job)
+
+    def test_an_id_alone_finds_its_job_among_hundreds_of_topics(self):
+        a, b = self.queue_network("a", "b", holders=["a"])
+        for count in (3, 300):
+            for number in range(count):
+                publish(a, [number], topic=f"jobs/{number}", job_id=f"id {number}")
+            self.assertEqual(self.queue(b, "show", "work", "--job-id", f"id {count - 1}", "--raw"), str(count - 1))
+        publish(a, [0], topic="jobs/other", job_id="id 299")
+        self.assertRegex(self.queue(b, "cancel", "work", "--job-id", "id 299", code=1), "jobs/299.*--topic")
+        self.restart(a)
+        self.await_holders([a, b], 1)
+        self.assertEqual(self.queue(b, "cancel", "work", "--job-id", "id 298"), "Cancelled 1 job.\n")
 
     def test_mistakes_change_no_job(self):
         a, = self.queue_network("a")
