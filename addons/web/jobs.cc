@@ -1,5 +1,7 @@
 #include "addons/web/jobs.h"
 
+#include <array>
+
 #include "client/replies.h"
 
 namespace hearsay::web {
@@ -8,10 +10,11 @@ namespace {
 constexpr std::size_t kViewedMax = 16;  // each may hold a connection to the daemon; a guess
 constexpr std::chrono::seconds kJobsPause{2};
 
-// Jobs are handed out by age, so the running ones are among the first of their state.
+constexpr std::array kShownStates{"running", "retrying", "failed"};
+
 std::vector<std::string> requests_for(const std::string& queue, const std::string& key) {
     std::vector<std::string> requests{view_request(key)};
-    for (const char* state : {"waiting", "delayed", "failed"})
+    for (const char* state : kShownStates)
         requests.push_back(client::operation_member<api::QueueJobs>() + R"(,"limit":200,"queue":)" +
                            json_of(queue) + R"(,"state":)" + json_of(state));
     return requests;
@@ -21,17 +24,18 @@ Json no_jobs(const std::string& why) { return {{"jobs", Json::array()}, {"unknow
 
 Json jobs_in(const Inquiry::Replies& replies) {
     Json rows = Json::array();
-    bool has_more = false;
-    for (const std::string& reply : replies) {
+    Json more = Json::array();
+    for (const std::string& reply : replies)
         if (const auto why = refusal_in(reply)) return no_jobs(*why);
-        if (&reply == &replies.front()) continue;  // to view_request()
-        const auto listed = client::read_reply<api::QueueJobs>(reply);
-        has_more = has_more || !listed.next.empty();
+    std::set<std::string> ids;  // a job that runs for the second time is in two lists
+    // The first reply is to view_request().
+    for (std::size_t number = 0; const char* const state : kShownStates) {
+        const auto listed = client::read_reply<api::QueueJobs>(replies.at(++number));
+        if (!listed.next.empty()) more.push_back(state);
         for (const api::QueueJob& job : listed.jobs)
-            if (job.lease || job.attempts > 0 || job.state == "failed")
-                rows.push_back(Json::parse(job.json));
+            if (ids.insert(job.id).second) rows.push_back(Json::parse(job.json));
     }
-    return {{"jobs", std::move(rows)}, {"more", has_more}};
+    return {{"jobs", std::move(rows)}, {"more", std::move(more)}};
 }
 
 }  // namespace

@@ -5,6 +5,16 @@ import { bytes, make, plural } from "./format.js";
 import { queues } from "./listings.js";
 import { programs } from "./programs.js";
 
+/**
+ * The key stands below the topic, since a column of its own would not fit a small laptop.
+ * @type {Column<Job>}
+ */
+const topicAndKey = {
+  name: "Topic",
+  value: (job) => (job.job_key ? `${job.topic} ${job.job_key}` : job.topic),
+  show: (job) => [job.topic, ...(job.job_key ? [make("div", { class: "why" }, `key ${job.job_key}`)] : [])],
+};
+
 /** @type {(id: string, title: string, nothing: string, is: (job: Job) => boolean, ...columns: Column<Job>[]) =>
  *   Listing<Job>} */
 const jobListing = (id, title, nothing, is, ...columns) => ({
@@ -13,13 +23,13 @@ const jobListing = (id, title, nothing, is, ...columns) => ({
   key: (job) => job.id,
   columns: [
     { name: "Job", value: (j) => j.id, show: (j) => [make("code", { class: "id" }, j.id)] },
-    { name: "Topic", value: (j) => j.topic },
+    topicAndKey,
     numberColumn("Attempts", (j) => j.attempts, String),
     ...columns,
   ],
-  empty: (state) => (state.jobs?.more ? "None among the oldest jobs." : nothing),
-  note: (state) => (state.jobs?.more && state.jobs.jobs.some(is)
-    ? "Only the oldest jobs were read. `hearsay queue show NAME --limit N` lists more." : ""),
+  empty: (state) => (state.jobs?.more?.includes(id) ? "" : nothing),
+  note: (state) => (state.jobs?.more?.includes(id)
+    ? "Only the oldest of these jobs were read. `hearsay queue show NAME --limit N` lists more." : ""),
 });
 
 /** @type {(name: string, time: (job: Job) => number | undefined) => Column<Job>} */

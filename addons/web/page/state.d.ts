@@ -46,11 +46,11 @@ interface UnheardHost { id: string; label: string; status: string }
 
 interface Job {
   id: string; topic: string; state: string; attempts: number; created_ms: number; due_ms?: number;
-  host?: string; error?: string; lease?: { host: string; worker: string; since_ms: number };
+  job_key?: string; host?: string; error?: string; lease?: { host: string; worker: string; since_ms: number };
 }
 
-/** What /jobs says (addons/web/jobs.cc). With `more`, the queue has jobs that were not looked at. */
-interface Jobs { jobs: Job[]; more?: boolean; unknown?: string }
+/** What /jobs says (addons/web/jobs.cc). `more` names the listings that have further jobs. */
+interface Jobs { jobs: Job[]; more?: string[]; unknown?: string }
 
 /** The counts are null until one of the group's hosts has told them. */
 interface Group {
