@@ -39,6 +39,9 @@ inline constexpr std::size_t kJobIdSizeMax = 200;
 inline constexpr const char* kJobKeyHeader = "hearsay-job-key";
 inline constexpr const char* kJobStampHeader = "hearsay-job-stamp";
 inline constexpr const char* kOwnTopics = "hearsay/*";
+// This prefix and the name form the topic of a queue that was created without patterns. It is not
+// among kOwnTopics, since holders of 0.6.0 store no job on those.
+inline constexpr std::string_view kJobTopicPrefix = "hearsay-jobs/";
 
 // Its value says where hearsay-files listens: "PORT KEY", and maybe more behind a space.
 inline constexpr const char* kFilesKey = "hearsay/files";

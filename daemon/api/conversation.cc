@@ -239,7 +239,8 @@ void Conversation::advance() {
         const ApiReader::Step step =
             parked_ ? *std::exchange(parked_, std::nullopt) : reader_.next();
         awaited_memory_ = 0;
-        if (must_wait_for_disk(step) || delay_if_early_watch(step) || must_wait_for_memory(step)) {
+        if (must_wait_for_disk(step) || delay_if_early_watch(step) ||
+            delay_if_early_publish(step) || must_wait_for_memory(step)) {
             parked_ = step;
             continue;
         }
@@ -275,6 +276,12 @@ bool Conversation::delay_if_early_watch(ApiReader::Step step) {
     was_delayed_ = request.op->right == ApiRight::get && request.value_or("watch", false) &&
                    !request.value_or("sync", false) && hub_.values().delay_until_synced(output_);
     return was_delayed_;
+}
+
+// The request is delayed again and again, until the host has caught up or counts as isolated.
+bool Conversation::delay_if_early_publish(ApiReader::Step step) {
+    return step == ApiReader::Step::request && hub_.publishing().awaits_queues(reader_.request()) &&
+           hub_.values().delay_until_synced(output_);
 }
 
 // A channel is refused its patterns instead, as it would hold up the other channels.

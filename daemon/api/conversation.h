@@ -98,6 +98,7 @@ private:
     bool choose_channel(const ApiRequest& request);
     bool must_wait_for_disk(ApiReader::Step step) const;
     bool delay_if_early_watch(ApiReader::Step step);
+    bool delay_if_early_publish(ApiReader::Step step);
     bool must_wait_for_memory(ApiReader::Step step);
     void handle_request();
     void list_without_memory(const ApiRequest& request);

@@ -29,7 +29,7 @@ def health_of(host):
 
 def test_many_clients(lab):
     """300 connections, one of which does not read, slow nobody down."""
-    host = lab.add_host("busy", api={"clients": 300})
+    host = lab.add_host("busy", api={"clients": 300}, discovery={"beacon": False})
     host.start()
     host.wait_ready()
     clients = [host.api() for _ in range(300)]
@@ -93,7 +93,7 @@ def test_few_descriptors(lab):
 
 def test_little_memory(lab):
     """As under MemoryMax=32M: what is kept for others stays below what the daemon may use."""
-    host = lab.add_host("small")
+    host = lab.add_host("small", discovery={"beacon": False})
     with open(host.folder / "log", "ab") as log:
         host.process = subprocess.Popen(
             ["unshare", "--mount", "sh", "-c",

@@ -43,7 +43,7 @@ def tag_then_message(lab, delay_ms=0, dropout_seconds=0, is_leaf=True, trials=10
     return account((letters, [reader]), seconds=patience)
 
 
-def join_publish_stop(lab, name, place, count):
+def join_publish_stop(lab, name, place, count, is_cut_off=False):
     """What a short job does on a host that is in no network. Returns the payloads and how the daemon ended."""
     host = lab.add_host(name, place)
     (host.folder / "state/network").unlink()
@@ -52,6 +52,10 @@ def join_publish_stop(lab, name, place, count):
     payloads = {f"{name}/{number}".encode() for number in range(count)}
     with host.api() as api:
         api.ask(op="network.join", token=lab.network.token(), seeds=[SEED])
+        if is_cut_off:
+            host.command("wait", "--synced", check=True)
+            lab.unplug(name)
+            eventually(lambda: not neighbours(host), "the link is lost", 30)
         for payload in payloads:
             api.publish("result", payload)
     since = time.monotonic()
@@ -97,9 +101,10 @@ def wait_until_seed_is_reachable(lab, place):
 
 
 def short_job_alone(lab, count=137):
-    """The seed does not answer. The count is one that a log line does not contain by chance."""
-    lab.add_bridge(BRIDGE)
-    _, stop = join_publish_stop(lab, "job", lab.add_place("job", BRIDGE, "10.83.0.100/24"), count)
+    """The host is cut off once it has joined. The count is one that a log line does not contain by chance."""
+    add_fast_hosts(lab, 1)
+    start(lab)
+    _, stop = join_publish_stop(lab, "job", lab.add_place("job", BRIDGE, "10.83.0.100/24"), count, is_cut_off=True)
     names_count = any(re.search(rf"(?<![\w.:]){count}\b", line) for line in stop["warnings"])
     return {"accepted": count, "names_count": names_count} | stop_figures([stop])
 

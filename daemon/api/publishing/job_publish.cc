@@ -2,6 +2,9 @@
 
 #include <algorithm>
 
+#include "api/names.h"
+#include "daemon/messaging/hosts/labels.h"
+
 namespace hearsay::host {
 namespace {
 
@@ -47,7 +50,33 @@ std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_q
     return options.job_key ? refuse_key(options, has_queue) : std::nullopt;
 }
 
+// With the name in the place of each `*`, so `jobs/*` gives `jobs/resize`.
+std::string topic_within(const std::string& pattern, const std::string& name) {
+    std::string topic;
+    for (const char& letter : pattern)
+        topic += letter == '*' ? std::string_view(name) : std::string_view(&letter, 1);
+    return topic;
+}
+
 }  // namespace
+
+std::optional<ApiError> address_job(DurableQueues& queues, const std::string& name,
+                                    std::string& topic) {
+    if (!topic.empty()) return queues.refuse_topic(name, topic);
+    topic = std::string(api::kJobTopicPrefix) + name;
+    auto error = queues.refuse_topic(name, topic);
+    if (!error || !queues.exists(name)) return error;
+    const api::Texts patterns = queues.topics_of(name);
+    for (const std::string& pattern : patterns) {
+        // Workers tell jobs apart by such topics, so the choice among them is not the daemon's.
+        if (patterns.size() > 1 && pattern.find('*') == std::string::npos) continue;
+        topic = topic_within(pattern, name);
+        if (queues.queues_of(topic) == api::Texts{name}) return std::nullopt;
+    }
+    return ApiError{"needs_topic", "the queue " + name + " takes " + some_of(patterns) +
+                                       ", and has several topics or shares them with another "
+                                       "queue: give the job's topic, as with --topic"};
+}
 
 std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_queue,
                                           std::optional<Duration>& lifetime,
@@ -106,10 +135,12 @@ std::optional<ApiError> JobPublish::note_stored(const StoredJobs& batch) {
         return ApiError{"no_queue", "the queue " + *queue + " has just been deleted or changed"};
     if (batch.copies == 0)
         return ApiError{"cannot_write_state", "the job is on no disk: " + batch.problem};
-    if (batch.copies < copies_wanted)
+    const bool may_die_here = needs_other_host && batch.is_only_here && batch.has_company;
+    if (batch.copies < copies_wanted || may_die_here)
         return ApiError{"too_few_copies",
-                        "only one disk has the job. It may be done all the same: give it a "
-                        "\"job_id\" if it is to be published again"};
+                        std::string(may_die_here ? "only this ephemeral host" : "only one disk") +
+                            " has the job. It may be done all the same: give it a \"job_id\" if it "
+                            "is to be published again"};
     if (batch.copies < stored.copies) stored = batch;
     is_unordered |= has_key() && batch.is_unordered;
     return std::nullopt;

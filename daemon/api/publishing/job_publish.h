@@ -15,10 +15,16 @@ struct JobOptions : TypedRequest {
     Text to_queue = text("to_queue");
 };
 
+// Returns why the queue `name` would not store a job on `topic`. An empty `topic` is first replaced
+// by one that leads to that queue alone.
+std::optional<ApiError> address_job(DurableQueues& queues, const std::string& name,
+                                    std::string& topic);
+
 // What is different about a publish request on the topic of a durable queue.
 struct JobPublish {
     bool is_job = false;
     std::uint64_t copies_wanted = 1;
+    bool needs_other_host = false;     // this host is ephemeral, so its disk may go at any time
     std::optional<std::string> queue;  // that has to store it
     Bytes headers;                     // those of the request, and those that its options stand for
     Bytes open_headers;                // the latter alone: see Letter::job_headers

@@ -91,17 +91,32 @@ void Publisher::resume() {
 }
 
 void Publisher::publish_messages(PublishRequest request) {
+    // The rights are those for the topic that is chosen here.
+    auto error = request.job.to_queue
+                     ? address_job(shared_.uses().queues, *request.job.to_queue, request.send.topic)
+                     : std::nullopt;
     if (!begin_publish(request, Kind::message, std::move(request.send.topic), request.send.wait))
         return;
     publish_->lifetime = request.lifetime;
     publish_->is_brief = request.brief;
-    if (const auto& queue = request.job.to_queue)
-        if (auto error = shared_.uses().queues.refuse_topic(*queue, publish_->topic))
-            return finish_head(request, std::move(error));
-    const auto error =
-        publish_->job.begin(request.job, shared_.uses().queues.takes(publish_->topic),
-                            publish_->lifetime, publish_->warnings);
+    if (!error) error = begin_job(request.job);
     finish_head(request, error ? error : begin_letter(request.send));
+}
+
+std::optional<ApiError> Publisher::begin_job(const JobOptions& options) {
+    DurableQueues& queues = shared_.uses().queues;
+    const api::Texts takers = queues.queues_of(publish_->topic);
+    if (takers.empty())
+        if (auto error = shared_.refuse_if_unacquainted(publish_->topic)) return error;
+    for (const std::string& queue : takers)
+        if (!options.job_key && queues.is_keyed(queue))
+            return ApiError{"needs_key",
+                            "the queue " + queue +
+                                " is keyed, and a job without a key would overtake the others: "
+                                "add --job-key, or \"job_key\" in a program. A job that need not "
+                                "wait for any other can have a key of its own"};
+    publish_->job.needs_other_host = queues.is_host_ephemeral();
+    return publish_->job.begin(options, !takers.empty(), publish_->lifetime, publish_->warnings);
 }
 
 void Publisher::ask(AskRequest request) {

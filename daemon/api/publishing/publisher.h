@@ -117,6 +117,8 @@ private:
     bool begin_publish(const ApiRequest& request, Kind kind, std::string topic, bool may_wait);
     // Refuses the request, or makes it ready for its payloads.
     void finish_head(const ApiRequest& request, std::optional<ApiError> error);
+    // Decides whether the messages are jobs.
+    std::optional<ApiError> begin_job(const JobOptions& options);
     // What is needed beside the payload of a letter.
     std::optional<ApiError> begin_letter(const SendRequest& request);
     std::optional<ApiError> begin_question(const AskRequest& request);

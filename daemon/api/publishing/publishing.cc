@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "api/names.h"
 #include "daemon/api/publishing/publisher.h"
+#include "daemon/messaging/port/glob.h"
 #include "daemon/node/delivery_findings.h"
 
 namespace hearsay::host {
@@ -12,6 +14,28 @@ namespace {
 constexpr Duration kSlowedAfter = std::chrono::seconds(2);
 
 }  // namespace
+
+bool Publishing::awaits_queues(const ApiRequest& request) const {
+    const gossip::SyncStatus sync = uses_.node.sync();
+    if (!is_catching_up(sync.values) || !request.op->name.starts_with("publish")) return false;
+    if (const auto* const queue = request.find<std::string>("to_queue"))
+        return !uses_.queues.exists(*queue);
+    return !sync.has_been_current &&
+           !glob_matches(api::kOwnTopics, request.value_or("topic", std::string()));
+}
+
+std::optional<ApiError> Publishing::refuse_if_unacquainted(std::string_view topic) const {
+    if (uses_.node.sync().has_been_current || glob_matches(api::kOwnTopics, topic))
+        return std::nullopt;
+    const auto is_other = [self = uses_.node.identity().id](const RememberedHost& host) {
+        return host.member.id != self;
+    };
+    if (std::ranges::any_of(uses_.node.remembered_hosts(), is_other)) return std::nullopt;
+    return ApiError{"busy",
+                    "this host has not met its network yet, so it cannot tell a job from a "
+                    "message: see `hearsay doctor`. A host that is meant to be alone needs a "
+                    "network of its own, without seeds"};
+}
 
 std::uint8_t Publishing::enter() {
     const auto fewest = std::min_element(users_.begin() + 1, users_.end());

@@ -4,6 +4,7 @@
 #include <map>
 #include <memory>
 
+#include "daemon/api/lines/request.h"
 #include "daemon/api/runs/recorder.h"
 #include "daemon/api/runs/sealed_orders.h"
 #include "daemon/loop/background.h"
@@ -34,6 +35,13 @@ public:
 
     explicit Publishing(Uses uses) : uses_(std::move(uses)) {}
     const Uses& uses() const { return uses_; }
+
+    // Whether the request is a publish that may be meant for a queue of which this host has yet to
+    // hear. As a plain message it would be on no disk.
+    bool awaits_queues(const ApiRequest& request) const;
+    // Refuses a publish once that wait is over, if this host has never met its network. Any other
+    // host goes on with the queues that it has stored.
+    std::optional<ApiError> refuse_if_unacquainted(std::string_view topic) const;
 
     // For PublishOptions::program: the one that fewest connections have; 0 is the daemon itself.
     std::uint8_t enter();

@@ -35,8 +35,8 @@ public:
     void unset(const UnsetRequest& request, Output& client);
     void get(const GetRequest& request, Output& client);
 
-    // A watch without "sync" takes a value that its first reply lacks for deleted. If the node is
-    // catching up, this returns true, and the connection is delayed until serve() wakes it.
+    // For a request that would misread a missing value, such as a watch without "sync". If the node
+    // is catching up, this returns true, and the connection is delayed until serve() wakes it.
     bool delay_until_synced(Output& connection);
     bool is_delayed(Output& connection) const { return delayed_.contains(&connection); }
 

@@ -27,6 +27,8 @@ struct SyncStatus {
     SyncStage access = SyncStage::current;
     SyncStage values = SyncStage::current;
     SyncStage kept = SyncStage::current;  // durable messages
+    // Whether `values` has been current at any time since the start.
+    bool has_been_current = true;
 
     SyncStage overall() const { return std::min({members, access, values, kept}); }
     bool operator==(const SyncStatus&) const = default;

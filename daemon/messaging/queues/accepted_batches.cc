@@ -48,6 +48,7 @@ struct AcceptedBatches::Progress {
             stored.queues.push_back(queue);
             stored.has_company = has_company;
             stored.lacks_copy |= copies.count == 1 && !copies.is_enough;
+            stored.is_only_here |= copies.is_only_here && !copies.is_enough;
             stored.is_unordered |= copies.is_unordered;
             for (const JobId& id : copies.duplicates) stored.duplicates.emplace_back(queue, id);
         }

@@ -13,6 +13,7 @@ struct StoredJobs {
     bool has_company = false;             // the network has other hosts
     api::Entries<JobId> duplicates = {};  // by the queue that has dropped them for their ids
     bool is_unordered = false;            // see JobCopies
+    bool is_only_here = false;            // a queue lacks a copy, and has its one on this host
 };
 
 // Takes each batch that this host has signed to all queues that have jobs in it, and joins their

@@ -21,6 +21,12 @@ bool is_transient(const Rosters& rosters, const crypto::NodeId& id) {
     return rosters.member(id)->is_leaf || (decided != nullptr && decided->is_passing);
 }
 
+// A job that names its queue is meant for no other, so a pattern such as `*` does not take it.
+bool takes_topic(std::string_view pattern, std::string_view topic) {
+    return glob_matches(pattern, topic) &&
+           (!topic.starts_with(api::kJobTopicPrefix) || pattern.starts_with(api::kJobTopicPrefix));
+}
+
 void merge_topics(api::QueueRecord& into, const api::QueueRecord& other) {
     if (other.topics_version < into.topics_version) return;
     if (other.topics_version > std::exchange(into.topics_version, other.topics_version)) {
@@ -87,14 +93,14 @@ api::QueueRecord merged_with_living(const api::QueueRecord& own, const api::Queu
 std::optional<std::uint64_t> jobs_since(const api::QueueRecord& record, std::string_view topic) {
     std::optional<std::uint64_t> first;
     for (const auto& [pattern, since] : record.topics)
-        if (glob_matches(pattern, topic)) first = std::min(since, first.value_or(since));
+        if (takes_topic(pattern, topic)) first = std::min(since, first.value_or(since));
     return first && !glob_matches(api::kOwnTopics, topic) ? first : std::nullopt;
 }
 
 bool was_job_topic(const api::QueueRecord& record, std::string_view topic) {
     return !glob_matches(api::kOwnTopics, topic) &&
            std::ranges::any_of(record.former_topics, [&](const std::string& pattern) {
-               return glob_matches(pattern, topic);
+               return takes_topic(pattern, topic);
            });
 }
 

@@ -157,7 +157,7 @@ class Keys(JobsCase):
         key = '"' * 200  # the longest in JSON
         first, *_ = publish(b, range(3), job_key=key)["messages"]
         publish(b, [3], job_key="other")
-        publish(b, [4], headers={"hearsay-job-key": key})  # as a worker passes them on
+        publish(b, [4], job_key="third", headers={"hearsay-job-key": key})  # as a worker passes them on
         worker = self.worker(b, work, attempts=1)
         self.await_count([a, b], blocked={"keys": 1, "key": key, "id": first}, waiting=2, done=2)
         checked = b.command("check")

@@ -24,6 +24,7 @@ void SyncState::begin(Remembered remembered, bool expects_others, IsUnlisted is_
     expects_unknown_hosts_ = expects_others && remembered_.empty();
     drop_unlisted();
     restart_deadlines(now);
+    core_.sync.has_been_current = false;
     core_.sync = status(now);
 }
 
@@ -219,10 +220,12 @@ SyncStage SyncState::stage_of(const OwnState& state, Instant now) const {
 SyncStatus SyncState::status(Instant now) const {
     const SyncStage members = stage_of(own_[kMemberCatalog], now);
     const SyncStage access = stage_of(own_[kAccessCatalog], now);
+    const SyncStage values = std::min({members, access, stage_of(own_[kValueCatalog], now)});
     return {.members = members,
             .access = access,
-            .values = std::min({members, access, stage_of(own_[kValueCatalog], now)}),
-            .kept = std::min(access, stage_of(own_[kKeptCatalog], now))};
+            .values = values,
+            .kept = std::min(access, stage_of(own_[kKeptCatalog], now)),
+            .has_been_current = core_.sync.has_been_current || values == SyncStage::current};
 }
 
 void SyncState::plan_update(bool has_told_all, Instant now) {
