@@ -8,7 +8,8 @@ hearsay_unite(hearsay_shared)
 set_target_properties(hearsay_shared PROPERTIES OUTPUT_NAME hearsay SOVERSION 0 EXPORT_NAME hearsay
   VERSION "0.${PROJECT_VERSION}" LINK_DEPENDS "${CMAKE_CURRENT_SOURCE_DIR}/hearsay.map")
 target_link_libraries(hearsay_shared PRIVATE hearsay_api)
-target_link_options(hearsay_shared PRIVATE
+# With nodelete, dlclose() does not run the library's destructor, which may end the process: see posted.cc.
+target_link_options(hearsay_shared PRIVATE -Wl,-z,nodelete
   "-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/hearsay.map")
 if(NOT HEARSAY_SANITIZE)  # clang leaves the runtime to the program
   target_link_options(hearsay_shared PRIVATE -Wl,-z,defs)

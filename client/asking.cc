@@ -165,6 +165,7 @@ hearsay_code hearsay_enqueue_keyed(hearsay_client* handle, const char* queue, co
                                    const char* job_key, const void* payload, std::size_t size,
                                    const hearsay_job_options* options, char* message_id) {
     return guarded(handle, [&] {
+        if (queue != nullptr && topic == nullptr) topic = "";
         if (!is_safe_topic(topic)) return refuse_topic(handle);
         const hearsay_job_options job = hearsay::client::whole_job_options(options, queue, job_key);
         const Secrecy secrecy = job.sealed != 0 ? Secrecy::sealed : Secrecy::plain;

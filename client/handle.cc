@@ -105,6 +105,7 @@ void hearsay_client::forget() {
 }
 
 hearsay_code hearsay_client::connect() {
+    await_posted();
     forget();
     Failure failure = come_back(deadline_in(timeout_ms), false);
     is_connected = failure.code == HEARSAY_OK;
@@ -204,7 +205,7 @@ hearsay_code hearsay_client::post(std::string_view members, std::string_view pay
     return HEARSAY_OK;
 }
 
-hearsay_code hearsay_client::flush(std::size_t& failed) {
+hearsay_code hearsay_client::await_posted() {
     if (!connection.is_ours()) posted = {};
     while (!posted.unanswered.empty()) {
         const hearsay_code code =
@@ -216,6 +217,11 @@ hearsay_code hearsay_client::flush(std::size_t& failed) {
         else
             return code;
     }
+    return HEARSAY_OK;
+}
+
+hearsay_code hearsay_client::flush(std::size_t& failed) {
+    if (const hearsay_code code = await_posted(); code != HEARSAY_OK) return code;
     const hearsay::client::Posted result = std::exchange(posted, {});
     failed = result.failed;
     if (failed == 0) return HEARSAY_OK;

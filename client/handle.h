@@ -79,6 +79,7 @@ struct hearsay_client {
     hearsay::client::Following following;
     hearsay::client::Deadlines deadlines;
     hearsay::client::Posted posted;
+    std::optional<std::uint32_t> poster_forks;  // the fork_count() at its last post
     std::optional<hearsay::client::KnownValues> watched;
     std::optional<hearsay::client::Work> work;  // also after it has left
     std::chrono::steady_clock::time_point finished_told_at;
@@ -142,6 +143,8 @@ struct hearsay_client {
     hearsay_code ask(std::string_view members, std::string_view payload = {});
     // Sends a publish, whose answer goes to `posted`.
     hearsay_code post(std::string_view members, std::string_view payload);
+    // Until the daemon has answered for all of them, or the connection has ended.
+    hearsay_code await_posted();
     hearsay_code flush(std::size_t& failed);
     hearsay_code receive_reply(std::uint64_t id, hearsay::client::Patience patience);
     void keep(hearsay::client::Frame&& frame);

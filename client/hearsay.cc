@@ -117,7 +117,11 @@ hearsay_code hearsay::client::copy_id(hearsay_client* handle, const char* member
 const char* hearsay_library_version(void) { return hearsay::config::kVersion; }
 
 hearsay_client* hearsay_new(void) { return new (std::nothrow) hearsay_client; }
-void hearsay_free(hearsay_client* handle) { delete handle; }
+
+void hearsay_free(hearsay_client* handle) {
+    if (handle != nullptr) hearsay::client::settle_posts(handle);
+    delete handle;
+}
 
 void hearsay_set_timeout(hearsay_client* handle, int timeout_ms) {
     handle->timeout_ms = timeout_ms;
@@ -152,6 +156,7 @@ hearsay_code hearsay_set_program_name(hearsay_client* handle, const char* name) 
 }
 
 void hearsay_close(hearsay_client* handle) {
+    guarded(handle, [&] { return handle->await_posted(); });
     handle->is_connected = false;
     handle->connection.close();
     handle->forget();
@@ -244,6 +249,7 @@ hearsay_code hearsay_enqueue_keyed_many(hearsay_client* handle, const char* queu
         if (job.job_id != nullptr || job.to_count != 0 || job.sealed != 0)
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "job_id, to and sealed are for hearsay_publish_job()");
+        if (queue != nullptr && topic == nullptr) topic = "";
         return publish_all(handle, topic, payloads, count, &job.options,
                            hearsay::client::job_members(job, queue, job_key), accepted,
                            job_key != nullptr);

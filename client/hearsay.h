@@ -142,9 +142,11 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
 
 /* As hearsay_publish(), but it returns when the message is written to the daemon's socket, and
  * waits only while that is full. Messages keep their order, also with those of hearsay_publish().
- * The daemon publishes what is written even if the program then ends, but only hearsay_flush()
- * tells whether it has refused any. With hearsay_set_reconnect(), a message that a stopping daemon
- * does not take goes to the next one. For the highest rates use hearsay_publish_many(). */
+ * hearsay_flush() tells whether the daemon has refused any. Without it, hearsay_close(),
+ * hearsay_free() and exit() wait for the answers. A failure that no hearsay_flush() has reported is
+ * printed on standard error, and the program's exit code becomes 120. With hearsay_set_reconnect(),
+ * a message that a stopping daemon does not take goes to the next one. For the highest rates use
+ * hearsay_publish_many(). */
 hearsay_code hearsay_post(hearsay_client* handle, const char* topic, const void* payload,
                           size_t size, const hearsay_publish_options* options);
 /* Waits until the daemon has answered for all posted messages. `*failed`, which may be NULL, gets
@@ -173,8 +175,8 @@ hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, cons
 hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_job_options* options, size_t* accepted);
-/* These two into one queue, which must have the topic: the job is stored there, or refused with
- * "no_such_queue", "no_queue" or "busy". `queue` NULL: as above. */
+/* These two into one queue: the job is stored there, or refused, as with "no_such_queue". `topic`
+ * is NULL, or one that the queue's patterns match. `queue` NULL: as above. */
 hearsay_code hearsay_enqueue(hearsay_client* handle, const char* queue, const char* topic,
                              const void* payload, size_t size, const hearsay_job_options* options,
                              char* message_id);
@@ -182,8 +184,9 @@ hearsay_code hearsay_enqueue_many(hearsay_client* handle, const char* queue, con
                                   const hearsay_bytes* payloads, size_t count,
                                   const hearsay_job_options* options, size_t* accepted);
 /* The same two with a `job_key` of 1 to 200 bytes, or NULL for none. In a keyed queue the jobs with
- * one key run one at a time and in order; any other queue refuses with "not_keyed". The second ends
- * at the first refusal. A worker finds the key with hearsay_header(), as "hearsay-job-key". */
+ * one key run one at a time and in order, and a job without a key is refused with "needs_key". Any
+ * other queue refuses a key with "not_keyed". The second ends at the first refusal.
+ * A worker finds the key with hearsay_header(), as "hearsay-job-key". */
 hearsay_code hearsay_enqueue_keyed(hearsay_client* handle, const char* queue, const char* topic,
                                    const char* job_key, const void* payload, size_t size,
                                    const hearsay_job_options* options, char* message_id);

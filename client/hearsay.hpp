@@ -17,15 +17,18 @@ namespace hearsay::client {
 
 class Error : public std::runtime_error {
 public:
-    Error(hearsay_code code, const char* text, std::string name)
-        : std::runtime_error(text), code_(code), name_(std::move(name)) {}
+    Error(hearsay_code code, const char* text, std::string name, std::size_t accepted = 0)
+        : std::runtime_error(text), code_(code), name_(std::move(name)), accepted_(accepted) {}
     hearsay_code code() const { return code_; }
     // The code of docs/reference/API.md after HEARSAY_REFUSED, else "".
     const std::string& name() const { return name_; }
+    // After a call for many messages: how many of them are known to have been accepted.
+    std::size_t accepted() const { return accepted_; }
 
 private:
     hearsay_code code_;
     std::string name_;
+    std::size_t accepted_;
 };
 
 // The hosts that a call is for, as words of hearsay_publish_to(). `{}` selects all hosts. An empty
@@ -88,14 +91,13 @@ public:
         check(hearsay_publish(get(), topic.c_str(), payload.data(), payload.size(), &options, id));
         return id;
     }
-    // Waits for no answer: see hearsay_post(). Only flush() tells of refusals, not the destructor.
+    // Waits for no answer: see hearsay_post(). A refusal reaches flush(), or else the exit code.
     void post(const std::string& topic, std::string_view payload,
               const hearsay_publish_options& options = {}) {
         check(hearsay_post(get(), topic.c_str(), payload.data(), payload.size(), &options));
     }
     void flush() { check(hearsay_flush(get(), nullptr)); }
-    // How many were accepted. Throws only when the connection fails; if the number is less than
-    // payloads.size(), last_error() says why.
+    // Returns payloads.size(). If any is refused it throws, and Error::accepted() has the count.
     std::size_t publish_many(const std::string& topic, const std::vector<std::string>& payloads,
                              const hearsay_publish_options& options = {}) {
         return publish_with(hearsay_publish_many, topic, payloads, options);
@@ -110,7 +112,12 @@ public:
         options.size = sizeof options;
         return publish_with(hearsay_publish_jobs, topic, payloads, options);
     }
-    // The same two into a named queue: see hearsay_enqueue().
+    // Stores a job in a queue, or throws: see hearsay_enqueue().
+    std::string enqueue(const std::string& queue, std::string_view payload,
+                        const hearsay_job_options& options = {}) {
+        return store_job(queue.c_str(), "", payload, options, {});
+    }
+    // One job or many, on a topic that the queue's patterns match. An empty `topic` means none.
     std::string enqueue(const std::string& queue, const std::string& topic,
                         std::string_view payload, const hearsay_job_options& options = {},
                         const HostSelection& to = {}) {
@@ -460,7 +467,7 @@ private:
         std::size_t accepted = 0;
         const hearsay_code code =
             publish_all(get(), topic.c_str(), views.data(), views.size(), &options, &accepted);
-        if (code != HEARSAY_REFUSED) check(code);
+        check(code, accepted);
         return accepted;
     }
 
@@ -483,9 +490,10 @@ private:
         return true;
     }
 
-    void check(hearsay_code code) const {
+    void check(hearsay_code code, std::size_t accepted = 0) const {
         if (code == HEARSAY_OK) return;
-        throw Error(code, hearsay_error_text(handle_.get()), hearsay_error_code(handle_.get()));
+        throw Error(code, hearsay_error_text(handle_.get()), hearsay_error_code(handle_.get()),
+                    accepted);
     }
 
     std::unique_ptr<hearsay_client, Free> handle_;

@@ -6,6 +6,8 @@
 #include <string>
 #include <string_view>
 
+struct hearsay_client;
+
 namespace hearsay::client {
 
 // What has become of the messages of hearsay_post(). They are written at once, so the socket's
@@ -19,5 +21,9 @@ struct Posted {
     bool note_answer(std::uint64_t request, std::string_view line);
     void note_end_of_connection();
 };
+
+// To be called before a handle is freed. If one of its posted messages has failed, and no
+// hearsay_flush() has told the program, the process will end with a failure.
+void settle_posts(hearsay_client* handle) noexcept;
 
 }  // namespace hearsay::client

@@ -378,7 +378,9 @@ export interface Queues {
   /** With topics, it creates or widens the queue if need be. */
   work(queue: string, topics: string | string[], handler: (job: Job) => unknown,
     options?: QueueWorkOptions): Promise<Worker>;
-  /** Like publish(), but the job is stored in this queue or refused. The queue must have the topic. */
+  /** Stores a job in this queue, or rejects. */
+  enqueue(queue: string, payload: Payload, options?: PublishOptions): Promise<Enqueued>;
+  /** Stores a job on a topic that the queue's patterns match. */
   enqueue(queue: string, topic: string, payload: Payload, options?: PublishOptions): Promise<Enqueued>;
   list(options?: Abortable): Promise<Queue[]>;
   /** Creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics. */

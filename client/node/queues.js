@@ -34,9 +34,12 @@ function queuesOf(client, context, publish) {
       const [topics, handler, options = {}] = typeof rest[0] === "function" ? [[], ...rest] : rest;
       return new Worker(context, "queue", queue, [topics].flat(), handler, options).start();
     },
-    async enqueue(queue, topic, payload, options = {}) {
+    /** @param {string} queue @param {any[]} rest */
+    async enqueue(queue, ...rest) {
+      const hasTopic = rest.length > 2 || typeof rest[1] === "string" || rest[1] instanceof Uint8Array;
+      const [topic, payload, options = {}] = hasTopic ? rest : ["", ...rest];
       // Without a name, the daemon would take it for a plain publish.
-      if (typeof queue !== "string") throw new TypeError("enqueue() takes a queue's name, a topic and a payload");
+      if (typeof queue !== "string") throw new TypeError("enqueue() takes a queue's name and a payload");
       const { message, copies, duplicate = false } = await publish({ topic, to_queue: queue }, payload, options);
       return { id: message, copies, duplicate };
     },

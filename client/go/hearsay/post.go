@@ -34,10 +34,12 @@ func (e *PostError) Unwrap() error { return e.Err }
 
 // Post is like Publish, but copies the message into a buffer and returns. It is sent at once in the
 // background, together with others and in order, also before that of a later Publish. Post waits
-// only while 8,192 messages or 4 MiB are waiting. If it fails, this message is not sent.
+// only while 8,192 messages or 4 MiB are waiting.
 //
-// What goes wrong later is logged, and returned by Flush or Close. Call one of them before the
-// program ends, or the last messages are lost.
+// What goes wrong later is returned as a *PostError by Flush or Close. Call one of them before the
+// program ends, or the last messages are lost. So that a loop does not go on losing messages, the
+// next Post returns that error too, although it sends its own message. After any other error the
+// message is not sent.
 func (c *Client) Post(ctx context.Context, topic string, payload []byte, options *PublishOptions) error {
 	if len(payload) > payloadMax {
 		return &Error{"payload_too_large", fmt.Sprintf("a payload has at most 1 MiB, not %d bytes", len(payload))}
@@ -61,7 +63,11 @@ func (c *Client) Post(ctx context.Context, topic string, payload []byte, options
 		o.isSending = true
 		go c.sendPosted()
 	}
-	return nil
+	if !o.hasNewFailure {
+		return nil
+	}
+	o.hasNewFailure = false
+	return &PostError{o.failure.Count, o.failure.Err} // a copy, since the count goes on
 }
 
 // Flush waits until the daemon has answered for all messages that have been posted so far. It
@@ -73,7 +79,7 @@ func (c *Client) Flush(ctx context.Context) error {
 	c.outbox.mutex.Lock()
 	defer c.outbox.mutex.Unlock()
 	if failure := c.outbox.failure; failure != nil {
-		c.outbox.failure = nil
+		c.outbox.failure, c.outbox.hasNewFailure = nil, false
 		return failure
 	}
 	return nil
@@ -90,6 +96,7 @@ type outbox struct {
 	posted, answered     uint64 // of all messages so far
 	isSending, isClosed  bool
 	failure              *PostError
+	hasNewFailure        bool          // the failure counts messages of which no Post has told
 	changed              chan struct{} // nil unless somebody waits
 }
 
@@ -277,6 +284,7 @@ func (c *Client) noteAnswer(b *batch, failed int, err error) {
 			go c.logf("posted messages may not have been published: %v", err)
 		}
 		o.failure.Count += failed
+		o.hasNewFailure = true
 	})
 }
 

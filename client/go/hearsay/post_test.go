@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -70,6 +71,25 @@ func TestPostsAskForBriefReplies(t *testing.T) {
 	}
 	if err := c.Flush(c.ctx); err != nil || c.outbox.sentCount != 0 {
 		t.Fatal(err, c.outbox.sentCount)
+	}
+}
+
+func TestTheNextPostReportsAFailureAndSoDoesFlush(t *testing.T) {
+	c, daemon, requests := postsTo(t)
+	postTogether(t, c, 3)
+	(<-requests).answer(daemon, `"ok":false,"refused":2,"error":{"code":"queue_full","message":"full"}`)
+	if err := c.outbox.awaitPosted(c.ctx); err != nil {
+		t.Fatal(err)
+	}
+	var failure *PostError
+	if err := c.Post(c.ctx, "t", nil, nil); !errors.As(err, &failure) || failure.Count != 2 {
+		t.Fatal(err)
+	}
+	(<-requests).answer(daemon, `"ok":true`)
+	postTogether(t, c, 1)
+	(<-requests).answer(daemon, `"ok":true`)
+	if err := c.Flush(c.ctx); !errors.As(err, &failure) || failure.Count != 2 {
+		t.Fatal(err)
 	}
 }
 

@@ -108,7 +108,7 @@ type Enqueued struct {
 	Duplicate bool   // its JobID had been used, so it was dropped; FindJob returns the id of the first job
 }
 
-// Enqueue is like Publish, but the job is stored in this queue or refused. The queue must have the topic.
+// Enqueue stores a job in this queue, or fails. The topic is empty, or one that the queue's patterns match.
 func (c *Client) Enqueue(ctx context.Context, queue, topic string, payload []byte, options *PublishOptions) (Enqueued, error) {
 	return c.publish(ctx, request{"topic": topic, "to_queue": queue}, payload, orZero(options))
 }

@@ -4,7 +4,7 @@ from __future__ import annotations
 import base64
 import functools
 from collections.abc import Callable, Coroutine, Iterable, Mapping
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._errors import Error, Refused
 from ._outbox import _ANSWERED, _TAKEN, _head_of, _Outbox, _plain_head_of
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 _Result = TypeVar("_Result")
 
 _JOBS_MAX = 1000  # in one request or reply
+_UNSET: Any = object()  # an argument that was left out
 
 
 def _blocking(method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any, _Result]],
@@ -70,8 +71,8 @@ class _Operations:
         raises Refused unless there is such a queue and so many disks get the job. With `queue` it is stored in that
         one or refused.
 
-        In a keyed queue, the jobs with one `job_key` run one at a time, in the order of their publishing. Any other
-        queue refuses a key (`not_keyed`).
+        In a keyed queue, the jobs with one `job_key` run one at a time, in the order of their publishing. It refuses a
+        job without a key (`needs_key`), and any other queue refuses a key (`not_keyed`).
         """
         reply = await _publish(self, topic, payload, to, sealed, wait, lifetime=lifetime, **_headers(headers),
                                **_job_keys(delay, job_id, copies, queue, job_key))
@@ -106,14 +107,20 @@ class _Operations:
             await self._await_outbox(_ANSWERED)
         self._outbox.check()
 
-    async def enqueue(self, queue: str, topic: str, payload: bytes | str, *, lifetime: Duration | None = None,
-                      wait: bool = True, to: str | Iterable[str] | None = None, sealed: bool = False,
-                      headers: Mapping[str, str] | None = None, delay: Duration | None = None,
+    async def enqueue(self, queue: str, topic: bytes | str = _UNSET, payload: bytes | str = _UNSET, *,
+                      lifetime: Duration | None = None, wait: bool = True, to: str | Iterable[str] | None = None,
+                      sealed: bool = False, headers: Mapping[str, str] | None = None, delay: Duration | None = None,
                       job_id: str | None = None, copies: int | None = None, job_key: str | None = None) -> Enqueued:
-        """As publish() with a `queue`, but it also tells whether the job was a duplicate."""
+        """Stores a job in the queue, or raises: enqueue("resize", payload). For a topic that the queue's patterns
+        match, write enqueue("resize", topic, payload). The options are those of publish()."""
+        if payload is _UNSET:
+            topic, payload = _UNSET, topic
+        if payload is _UNSET:
+            raise TypeError("enqueue() takes the name of a queue and a payload")
         if not isinstance(queue, str):
             raise TypeError(f"the name of a queue is str, not {type(queue).__name__}")
-        reply = await _publish(self, topic, payload, to, sealed, wait, lifetime=lifetime, **_headers(headers),
+        reply = await _publish(self, "" if topic is _UNSET else cast(str, topic), payload, to, sealed, wait,
+                               lifetime=lifetime, **_headers(headers),
                                **_job_keys(delay, job_id, copies, queue, job_key))
         return Enqueued(reply["message"], reply["copies"], reply.get("duplicate", False))
 

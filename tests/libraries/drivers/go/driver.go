@@ -169,6 +169,9 @@ func (d *driver) obey(words []string) (said string, err error) {
 		for i := 0; i < number(word) && err == nil; i++ {
 			payload := fmt.Sprintf("%-*d", number(last), i)
 			err = d.client.Post(ctx, strings.Replace(topic, "#", fmt.Sprint(i%3), 1), []byte(payload), nil)
+			if earlier := new(*hearsay.PostError); errors.As(err, earlier) { // "flush" reports it
+				err = nil
+			}
 		}
 	case "flush":
 		err = d.client.Flush(ctx)
