@@ -39,7 +39,7 @@ void group_verbs(CLI::App& app) {
     constexpr std::pair<const char*, const char*> kGroups[] = {
         {"Monitoring", "status top clients doctor console metrics check"},
         {"Membership", "members links ping tags events network connect disconnect forget wait"},
-        {"Messaging", "publish subscribe queue queues groups kept withdraw ask answer"},
+        {"Messaging", "publish subscribe enqueue queue queues groups kept withdraw ask answer"},
         {"Remote execution", "run handlers"},
         {"Key-value store", "set get unset"},
         {"Service discovery and failover", "services duties once hold"},
@@ -88,6 +88,7 @@ void build(CLI::App& app, Globals& globals) {
     add_clients(app, globals);
     add_publish(app, globals);
     add_subscribe(app, globals);
+    add_enqueue(app, globals);
     add_queue(app, globals);
     add_groups(app, globals);
     add_kept(app, globals);

@@ -10,6 +10,7 @@
 #include <span>
 #include <sstream>
 #include <thread>
+#include <utility>
 
 #include "api/json/reader.h"
 #include "api/status.h"
@@ -34,7 +35,7 @@ constexpr std::size_t kLinesPerRequest = 1024;
 constexpr auto kAwayMax = std::chrono::minutes(1);
 
 struct PublishOptions {
-    std::string topic;
+    std::string topic;  // empty: the daemon chooses one for the queue
     std::optional<std::string> payload;
     std::vector<std::string> to;
     std::vector<std::string> headers;
@@ -64,9 +65,10 @@ std::string payload_of(const PublishOptions& options) {
     if (!options.payload && !is_input_given())
         throw Stop{kExitUsage,
                    "no payload: give it as an argument, or - to read it from standard input" +
-                       std::string(options.queue ? ". A job also needs a topic: hearsay publish "
-                                                   "TOPIC PAYLOAD --queue NAME"
-                                                 : "")};
+                       std::string(options.queue && !options.topic.empty()
+                                       ? ". A job without a topic is added by: hearsay enqueue "
+                                         "QUEUE PAYLOAD"
+                                       : "")};
     return typed_payload(options.payload.value_or("-"));
 }
 
@@ -125,7 +127,7 @@ void tell_reach(Client& client, const PublishOptions& options, Json& sent) {
             advise(
                 "hearsay: dropped as a duplicate: a job with this id is open, has failed or was "
                 "done lately\n"
-                "`hearsay queue show NAME --job-id ID --topic TOPIC` finds that job.\n");
+                "`hearsay queue show NAME --job-id ID` finds that job.\n");
     }
     const bool is_kept = is_to_be_kept(options) && !is_job;
     if (options.to.empty() && !is_kept) return;
@@ -171,17 +173,6 @@ bool is_worth_retry(const Client& client, const PublishOptions& options) {
     return !options.is_no_wait && client.last_code() == "busy" && !client.slowed().empty();
 }
 
-// A host that has just started or joined may be about to hear of the queue. The daemon bounds that.
-void await_queue(Visit& visit, const PublishOptions& options) {
-    if (!options.queue || options.is_no_wait) return;
-    for (;; std::this_thread::sleep_for(std::chrono::milliseconds(Reconnect::kPauseMs))) {
-        const auto status = visit.ask<api::Status>();
-        if (status.sync.values >= api::SyncStage::isolated ||
-            std::ranges::count(status.queues, *options.queue, &api::Queue::name) > 0)
-            return;
-    }
-}
-
 void publish_one(const Globals& globals, const PublishOptions& options) {
     const std::string payload = payload_of(options);
     if (options.payload && *options.payload != "-" && !is_utf8(payload))
@@ -190,7 +181,6 @@ void publish_one(const Globals& globals, const PublishOptions& options) {
     set_headers(visit, options.headers);
     const Recipients recipients =
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
-    await_queue(visit, options);
     Json sent{{"schema", 1}};
     sent["message"] = visit.use([&](Client& client) {
         while (true) {
@@ -221,77 +211,88 @@ public:
             "base64; `iconv -f latin1` turns Latin-1 into UTF-8\n",
             stderr);
     }
+    void tell_waiting(const char* reason) {
+        if (!std::exchange(has_waited_, true))
+            std::fprintf(stderr, "hearsay: waiting: %s\n", reason);
+    }
 
 private:
     std::size_t too_long_ = 0;
     bool is_told_ = false;
+    bool has_waited_ = false;
 };
 
-// Returns how many were accepted.
-std::size_t publish_together(Client& client, const PublishOptions& options,
-                             const std::vector<std::string>& lines) {
-    if (options.to.empty() && options.job_key)
-        return client.enqueue_keyed_many(options.queue, options.topic, *options.job_key, lines,
-                                         job_options(options));
-    if (options.to.empty() && options.queue)
-        return client.enqueue_many(*options.queue, options.topic, lines, job_options(options));
-    if (options.to.empty() && options.needs_queue())
-        return client.publish_jobs(options.topic, lines, job_options(options));
-    if (options.to.empty())
-        return client.publish_many(options.topic, lines, publish_options(options));
-    try {
+// Throws unless all are accepted. With --to there is only one.
+void publish_together(Client& client, const PublishOptions& options,
+                      const std::vector<std::string>& lines) {
+    if (!options.to.empty())
         publish_alone(client, options, options.topic, lines.front());
-        return 1;
-    } catch (const Error& error) {
-        if (error.code() != HEARSAY_REFUSED) throw;
-        return 0;
-    }
+    else if (options.job_key)
+        client.enqueue_keyed_many(options.queue, options.topic, *options.job_key, lines,
+                                  job_options(options));
+    else if (options.queue)
+        client.enqueue_many(*options.queue, options.topic, lines, job_options(options));
+    else if (options.needs_queue())
+        client.publish_jobs(options.topic, lines, job_options(options));
+    else
+        client.publish_many(options.topic, lines, publish_options(options));
 }
 
-// In one request. What a daemon that ends has not said yes to goes to the next one, so a line may
-// come twice but none is lost. Returns how many were accepted; fewer than all: `reason` says why.
-std::size_t publish_some(Visit& visit, const PublishOptions& options,
-                         std::span<const std::string> lines, std::string& reason) {
+// The accepted lines need not be the first ones, since a short job may fit where a long one has
+// not. So this goes by the ids in the daemon's `reply`.
+void drop_accepted(std::vector<std::string>& lines, const std::string& reply) {
+    const Json ids = Json::parse(reply).value("messages", Json::array());
+    std::vector<std::string> refused;
+    for (std::size_t i = 0; i < lines.size(); ++i)
+        if (i >= ids.size() || ids[i].is_null()) refused.push_back(std::move(lines[i]));
+    lines = std::move(refused);
+}
+
+// Whether a refusal with this code ends without anybody's help.
+bool is_lack_of_room(const std::string& code) { return code == "busy" || code == "queue_full"; }
+
+// Publishes `lines` in one request, and again until there is room for all. What a daemon that ends
+// has not said yes to goes to the next one, so a line may come twice but none is lost. The lines
+// that are refused for good stay in `lines`, and the result says why.
+std::optional<Error> publish_some(Visit& visit, const PublishOptions& options,
+                                  std::vector<std::string>& lines, Doubts& doubts) {
     std::optional<Clock::time_point> end;  // counts from when the daemon went away
     const auto may_come_back = [&] {
         if (!end) end = Clock::now() + kAwayMax;
         return Clock::now() < *end;
     };
-    std::size_t accepted = 0;
     while (true) {
-        const std::vector<std::string> left(lines.begin() + static_cast<std::ptrdiff_t>(accepted),
-                                            lines.end());
         try {
-            accepted += publish_together(visit.client(), options, left);
+            publish_together(visit.client(), options, lines);
             tell_slowed(visit.client().slowed());
-            if (accepted == lines.size()) return accepted;
-            if (is_worth_retry(visit.client(), options)) continue;
-            const bool is_ending = visit.client().last_code() == "leaving";
-            if (!is_ending || !may_come_back()) {
-                reason = visit.client().last_error();
-                return accepted;
-            }
+            lines.clear();
+            return std::nullopt;
         } catch (const Error& error) {
             const bool is_away =
                 error.code() == HEARSAY_CLOSED || error.code() == HEARSAY_NOT_RUNNING;
             if (is_away && may_come_back()) continue;
-            Stop stop = visit.stop_for(error);
-            stop.text = std::to_string(left.size()) + " lines were not published: " + stop.text;
-            throw stop;
+            if (error.code() != HEARSAY_REFUSED) {
+                Stop stop = visit.stop_for(error);
+                stop.text =
+                    std::to_string(lines.size()) + " lines were not published: " + stop.text;
+                throw stop;
+            }
+            tell_slowed(visit.client().slowed());
+            if (error.accepted() > 0) drop_accepted(lines, visit.client().get()->reply);
+            if (is_lack_of_room(error.name()) && !options.is_no_wait) {
+                end.reset();
+                if (is_worth_retry(visit.client(), options)) continue;
+                doubts.tell_waiting(error.what());
+            } else if (error.name() != "leaving" || !may_come_back()) {
+                return error;
+            }
         }
         std::this_thread::sleep_for(std::chrono::milliseconds(Reconnect::kPauseMs));
     }
 }
 
-// Whether nothing will be accepted after this error until somebody does something.
-bool ends_lines(const std::string& code) {
-    return code == "no_network" || code == "no_such_member" || code == "kept_share_full" ||
-           code == "kept_full" || code == "bad_recipient" || code == "unknown_op" ||
-           code == "bad_headers" || code == "no_queue" || code == "no_such_queue" ||
-           is_denial(code);
-}
-
-// Lines go out as they come, those that came together in one request.
+// Lines go out as they come, those that came together in one request. A refusal ends the stream,
+// except that --no-wait skips the lines for which there is no room.
 void publish_lines(const Globals& globals, PublishOptions options) {
     Visit visit(globals);
     set_headers(visit, options.headers);
@@ -299,7 +300,6 @@ void publish_lines(const Globals& globals, PublishOptions options) {
         options.is_sealed ? resolve_recipients(visit, options.to) : Recipients();
     // A host that gets the role while the stream runs is no recipient.
     if (options.is_sealed) options.to = keys_of(recipients);
-    await_queue(visit, options);
     visit.client().set_reconnect();
     std::size_t published = 0;
     std::size_t refused = 0;
@@ -311,28 +311,32 @@ void publish_lines(const Globals& globals, PublishOptions options) {
     // The later jobs of a key must not run without one that was refused.
     const auto has_gap = [&] { return options.job_key && refused + text.too_long() > 0; };
     bool is_end = false;
-    while (!is_end && !has_gap()) {
+    bool has_failed = false;
+    while (!is_end && !has_failed && !has_gap()) {
         is_end = !read_input(input);
         const std::vector<std::string> lines = text.take(input, is_end);
         doubts.look(lines, text.too_long());
         std::span<const std::string> rest(lines);
-        while (!rest.empty() && !has_gap()) {
+        while (!rest.empty() && !has_failed && !has_gap()) {
             const auto some = rest.first(std::min(rest.size(), most));
-            const bool is_first = reason.empty();
-            const std::size_t accepted = publish_some(visit, options, some, reason);
-            published += accepted;
-            refused += some.size() - accepted;
+            std::vector<std::string> left(some.begin(), some.end());
+            const std::optional<Error> refusal = publish_some(visit, options, left, doubts);
+            published += some.size() - left.size();
+            refused += left.size();
             rest = rest.subspan(some.size());
-            if (accepted == some.size()) continue;
-            is_end |= ends_lines(visit.client().last_code());
-            if (is_first && !is_end && !has_gap())
-                std::fprintf(stderr, "hearsay: a line was refused: %s\n", reason.c_str());
+            if (!refusal) continue;
+            has_failed = !is_lack_of_room(refusal->name());
+            if (reason.empty() && !has_failed && !has_gap())
+                std::fprintf(stderr, "hearsay: a line was refused: %s\n", refusal->what());
+            reason = refusal->what();
         }
         refused += rest.size();
     }
     if (has_gap() && published > 0)
         advise("hearsay: the lines after the first " + std::to_string(published) +
                " were not published, since one of that key was refused\n");
+    else if (has_failed && published > 0)
+        advise("hearsay: no further input was read, since a line was refused\n");
     refused += text.too_long();
     if (reason.empty()) reason = "longer than 1048576 bytes (1 MiB)";
     Json sent{{"schema", 1}, {"accepted", published}, {"refused", refused}};
@@ -352,32 +356,21 @@ void print_audience(const Globals& globals, const PublishOptions& options) {
                     options.is_json, is_to_be_kept(options));
 }
 
-}  // namespace
-
-void add_publish(CLI::App& app, Globals& globals) {
-    auto options = std::make_shared<PublishOptions>();
-    CLI::App& verb =
-        *app.add_subcommand("publish", "Send a message to all hosts or some, or a job to a queue");
-    verb.add_option("TOPIC", options->topic,
-                    "Topic of the message, 1 to 255 bytes; it becomes a job of each queue that has "
-                    "this topic")
-        ->required();
-    CLI::Option* const payload =
-        verb.add_option("PAYLOAD", options->payload,
-                        "Content of the message, at most 1 MiB; - reads it from standard input");
+// Adds the payload and the options that `publish` and `enqueue` share.
+void finish_verb(CLI::App& verb, Globals& globals, const std::shared_ptr<PublishOptions>& options,
+                 const std::string& noun, const char* lifetime_help) {
+    CLI::Option* const payload = verb.add_option(
+        "PAYLOAD", options->payload,
+        "Content of the " + noun + ", at most 1 MiB; - reads it from standard input");
     verb.add_flag("--lines", options->is_lines,
-                  "Send each line of standard input as a message, and wait if the daemon restarts")
+                  "Send each line of standard input as a " + noun +
+                      "; wait while a queue is full or the daemon restarts")
         ->excludes(payload);
     add_to_option(verb, options->to);
     add_dry_run_flag(verb, options->is_dry_run);
     add_sealed_flag(verb, options->is_sealed);
     add_header_option(verb, options->headers);
-    add_duration(verb, "--lifetime", options->lifetime,
-                 "Let hosts that missed the message fetch it for this long, 1s to 30d; above 1h, "
-                 "every host stores it on disk (default: flood.lifetime)");
-    verb.add_option("--queue", options->queue,
-                    "Fail unless the durable queue NAME stores the message as a job")
-        ->type_name("NAME");
+    add_duration(verb, "--lifetime", options->lifetime, lifetime_help);
     add_duration(
         verb, "--delay", options->delay,
         "Give the job to no worker of its durable queue until this time has passed, at most 30d");
@@ -395,7 +388,7 @@ void add_publish(CLI::App& app, Globals& globals) {
         ->check(CLI::Range(1, 2))
         ->type_name("N");
     verb.add_flag("--no-wait", options->is_no_wait,
-                  "Fail instead of waiting when the daemon's send buffer is full");
+                  "Fail instead of waiting when the daemon's send buffer or a queue is full");
     add_json_flag(verb, options->is_json);
     on_run(verb, options, [&globals](const PublishOptions& chosen) {
         job_options(chosen);  // says what is wrong with them before the daemon is needed
@@ -404,6 +397,35 @@ void add_publish(CLI::App& app, Globals& globals) {
         if (chosen.is_dry_run) return print_audience(globals, chosen);
         chosen.is_lines ? publish_lines(globals, chosen) : publish_one(globals, chosen);
     });
+}
+
+}  // namespace
+
+void add_publish(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<PublishOptions>();
+    CLI::App& verb = *app.add_subcommand("publish", "Send a message to all hosts or some");
+    verb.add_option("TOPIC", options->topic,
+                    "Topic of the message, 1 to 255 bytes; it becomes a job of each queue that has "
+                    "this topic")
+        ->required();
+    finish_verb(verb, globals, options, "message",
+                "Let hosts that missed the message fetch it for this long, 1s to 30d; above 1h, "
+                "every host stores it on disk (default: flood.lifetime)");
+    verb.add_option("--queue", options->queue,
+                    "Fail unless the durable queue NAME stores the message as a job")
+        ->type_name("NAME");
+}
+
+void add_enqueue(CLI::App& app, Globals& globals) {
+    auto options = std::make_shared<PublishOptions>();
+    CLI::App& verb = *app.add_subcommand("enqueue", "Add a job to a durable queue");
+    verb.add_option("QUEUE", options->queue, "Name of the queue, which has to exist")->required();
+    finish_verb(verb, globals, options, "job",
+                "Mark the job as failed unless it is done within this time, 1s to 30d (default: "
+                "no limit)");
+    verb.add_option("--topic", options->topic,
+                    "Give the job this topic, which a pattern of the queue has to match")
+        ->type_name("TOPIC");
 }
 
 }  // namespace hearsay::client

@@ -15,6 +15,7 @@ struct Globals;
 void add_status(CLI::App& app, Globals& globals);
 void add_members(CLI::App& app, Globals& globals);  // members, links
 void add_publish(CLI::App& app, Globals& globals);
+void add_enqueue(CLI::App& app, Globals& globals);
 void add_subscribe(CLI::App& app, Globals& globals);  // subscribe, events
 void add_groups(CLI::App& app, Globals& globals);
 void add_queue(CLI::App& app, Globals& globals);  // queue, queues

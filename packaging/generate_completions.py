@@ -27,7 +27,8 @@ SOURCE_BY_VALUE = {
     "PATH": "files", "TOPIC": "topics", "USER": "users", "WHOM": "recipients", "handlers|service": "=handlers service"}
 # These come first: a pattern for the command, followed by an option or an argument.
 SOURCE_BY_PLACE = {
-    r".* --queue|queue (?!create).* NAME": "queues", r"(get|set|unset) KEY": "keys", r"tags remove KEY": "tags",
+    r".* --queue|enqueue QUEUE|queue (?!create).* NAME": "queues",
+    r"(get|set|unset) KEY": "keys", r"tags remove KEY": "tags",
     r"(network .*|queue release) HOST": "hosts", r"disconnect MEMBER": "neighbours", r"withdraw ID": "kept",
     r".* --(since|cut-off-wait)": SOURCE_BY_VALUE["DURATION"]}
 

@@ -156,8 +156,8 @@ hearsay network keeper
     {"publish", R"(
 # Send a message to the hosts with the tag app=web
 hearsay publish deploy 'v2 is out' --to app=web
-# Add a job, and fail unless the queue mail has stored it
-hearsay publish mail/welcome '{"to": "ann@example.org"}' --queue mail)"},
+# Send each line of a command's output as a message
+df -h | hearsay publish disks --lines)"},
     {"subscribe", R"(
 # Print the messages on all topics under log/
 hearsay subscribe 'log/*'
@@ -201,13 +201,16 @@ hearsay ask load --one --timeout 5s)"},
 hearsay answer shout --exec tr a-z A-Z)"},
 
     // Durable queues
+    {"enqueue", R"(
+# Add a job to the queue mail, which `hearsay queue create mail` has made
+hearsay enqueue mail '{"to": "ann@example.org"}'
+# Add a job for each line, and wait while the queue is full
+printf '%s\n' bob@example.org eve@example.org | hearsay enqueue mail --lines)"},
     {"queue", R"(
-# Create a queue: from now on each message on these topics is one of its jobs.
-# The second line fixes the topics, so that no worker adds others by mistake.
-hearsay queue create mail 'mail/*'
-hearsay queue set mail 'mail/*'
+# Create a queue, once, on any host
+hearsay queue create mail
 # Add a job
-hearsay publish mail/welcome ann@example.org --queue mail
+hearsay enqueue mail ann@example.org
 # Start a worker, on any number of hosts. `hearsay subscribe --help` shows how
 # to run one as a service.
 hearsay subscribe --queue mail --exec 'python3 worker.py'
@@ -229,20 +232,18 @@ hearsay queue show mail --state failed
 # Show one job's error and payload
 hearsay queue show mail 5c0f6b1e9a2d47c3b8e1f4a7d2c96e30/0)"},
     {"queue create", R"(
-# Create a queue whose jobs are the messages on the topics under mail/
-hearsay queue create mail 'mail/*'
-# Create a smaller queue, which also takes the messages of the last minute
+# Create a queue for the jobs of `hearsay enqueue mail`
+hearsay queue create mail
+# Make a job of each message under images/, also of those of the last minute
 hearsay queue create resize 'images/*' --max-jobs 10000 --since 1min
 # Run the jobs of each account in order, and different accounts side by side
-hearsay queue create accounts 'accounts/*' --keyed
-hearsay publish accounts/update 'address changed' --job-key account-17)"},
+hearsay queue create accounts --keyed
+hearsay enqueue accounts 'address changed' --job-key account-17)"},
     {"queue set", R"(
 # Mark a job as failed after three attempts, whatever its worker asks for
 hearsay queue set mail --attempts 3
 # On all hosts together, run at most 4 jobs at once, and start 10 a second
-hearsay queue set mail --max-running 4 --max-rate 10/s
-# Fix the queue's topics, so that no worker can add others by mistake
-hearsay queue set mail 'mail/*')"},
+hearsay queue set mail --max-running 4 --max-rate 10/s)"},
     {"queue pause", R"(
 # Hold the jobs back, for example while the mail server is down
 hearsay queue pause mail)"},
@@ -264,9 +265,9 @@ hearsay queue retry mail)"},
     {"queue cancel", R"(
 # Delete one job, and stop its command if that is running
 hearsay queue cancel mail 5c0f6b1e9a2d47c3b8e1f4a7d2c96e30/0 --stop
-# Publish a reminder with an id of your own, and call it off
-hearsay publish mail/reminder 'pay now' --delay 1h --job-id order-17
-hearsay queue cancel mail --job-id order-17 --topic mail/reminder)"},
+# Add a reminder with an id of your own, and call it off
+hearsay enqueue mail 'pay now' --delay 1h --job-id order-17
+hearsay queue cancel mail --job-id order-17)"},
     {"queue purge", R"(
 # Delete the failed jobs, and keep the others
 hearsay queue purge mail --state failed --yes)"},

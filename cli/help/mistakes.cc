@@ -164,7 +164,7 @@ void check_second_value(const Globals& globals, const CLI::App& verb, const Type
                        typed.name + " before each one");
     // `run` has a check of its own, since its program may be called like a host.
     const bool may_be_recipient = is_among("--to --to-file", typed.name) && next != value &&
-                                  is_among("publish ask clients", verb.get_name());
+                                  is_among("publish enqueue ask clients", verb.get_name());
     if (may_be_recipient && may_be_selector(next) && names_a_host(globals, next))
         refuse_operand(next + " is not selected by " + typed.name + "; write " + typed.name + " " +
                        shell_word(value) + " --to " + shell_word(next));

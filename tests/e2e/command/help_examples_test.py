@@ -24,7 +24,7 @@ FILES = {"sudo": '#!/bin/sh\nexec "$@"\n', "notify": "#!/bin/sh\ncat\n", "upgrad
 # The commands that run until they are stopped: what another terminal does meanwhile, and what must then be printed.
 ENDLESS = {"subscribe deploy": ("", "v2 is out"),
            "subscribe 'log/": ("hearsay publish log/web started", "started"),
-           "subscribe --queue mail": ("hearsay publish mail/welcome bob", "sent bob"),
+           "subscribe --queue mail": ("hearsay enqueue mail bob", "sent bob"),
            "events": ("HEARSAY_SOCKET=$WEB1 hearsay tags set n=$$", "web1"),
            "answer shout": ("hearsay ask shout hello || true", "HELLO"),
            "get 'db/*' --watch": ("hearsay set db/replica db2", "db2"),
@@ -140,14 +140,14 @@ class Examples(Case):
         return alpha
 
     def fail_a_job(self, home):
-        self.do(home, "hearsay queue purge mail --yes; hearsay publish mail/welcome ann")
+        self.do(home, "hearsay queue purge mail --yes; hearsay enqueue mail ann")
         self.shell(home, "hearsay subscribe --queue mail --count 1 --final-exit-code 1 --exec false")
         jobs = eventually(lambda: home.ask("queue show mail --state failed")["jobs"], "the failed job")
         self.stand_ins[SAMPLE_JOB] = jobs[0]["id"]
 
     def test_examples_in_a_network(self):
         alpha = self.start_network()
-        self.do(alpha, "touch server-is-up; hearsay queue create mail 'mail/*'; hearsay set db/primary db1")
+        self.do(alpha, "touch server-is-up; hearsay queue create mail; hearsay set db/primary db1")
         for path in [*(path for path in help_pages() if path not in ON_NEW_HOSTS + LAST), *LAST]:
             with self.subTest(page=path):
                 self.assertTrue(examples_of(path), "each page needs an example: add one to cli/help/examples.cc")
@@ -186,7 +186,7 @@ class Examples(Case):
         write_unit, enable = examples_of("subscribe")[-1]
         self.type(home, write_unit)
         _, output = self.begin(home, self.adapted(enable))
-        eventually(lambda: re.search("mail/welcome +delayed .* no mail server", self.do(home, show)), "the error")
+        eventually(lambda: re.search("hearsay-jobs/mail +delayed .* no mail server", self.do(home, show)), "the error")
         self.do(home, "touch server-is-up")
         self.type(home, retry)
         eventually(lambda: "sent ann@example.org" in output.read_text(), "the job to be done")

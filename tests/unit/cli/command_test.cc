@@ -243,8 +243,8 @@ TEST_CASE("each line of standard input is a message, the last one without newlin
 TEST_CASE("publishing lines fails unless every one was accepted") {
     FakeDaemon daemon([](FakeConnection& connection) {
         const std::string line = connection.line();
-        connection.answer(line, R"("ok":false,"accepted":1,"refused":1,"messages":[],)"
-                                R"("error":{"code":"busy","message":"no room"})");
+        connection.answer(line, R"("ok":false,"accepted":1,"refused":1,"messages":["a/0",null],)"
+                                R"("error":{"code":"too_few_copies","message":"no room"})");
     });
     const Outcome outcome =
         run("publish t --lines --socket " + daemon.path(), "printf 'a\\nb\\n' |");

@@ -127,6 +127,7 @@ TEST_CASE("lines that a slow host left no room for are sent again, and it is nam
         const std::string first = connection.line();
         connection.bytes(3);
         connection.answer(first, R"("ok":false,"accepted":1,"refused":2,"slowed":"pi is slow",)"
+                                 R"("messages":["a/0",null,null],)"
                                  R"("error":{"code":"busy","message":"no room"})");
         const std::string second = connection.line();
         again = connection.bytes(2);
