@@ -40,10 +40,11 @@ func place(ctx context.Context, client *hearsay.Client, item, trace string) (id 
 	if err != nil {
 		return "", err
 	}
-	return client.Publish(ctx, "orders/new", payload, &hearsay.PublishOptions{
+	job, err := client.Enqueue(ctx, "shipping", "orders/new", payload, &hearsay.PublishOptions{
 		Headers: hearsay.Headers{"traceparent": trace, "content-type": "application/json"},
 		Copies:  2, // or the order is refused
 	})
+	return job.ID, err
 }
 
 // traceOf continues the caller's trace or begins one, in the format of W3C Trace Context.

@@ -43,7 +43,8 @@ PROGRAMS = {
     "Python": Program("python", "example.py", ["python3"]),
     "A service": Program("python", "jobs.py", ["python3"], topic="jobs/17", publishes=False,
                          ends_on_signal=True),
-    "Jobs": Program("python", "worker.py", ["python3"], topic="jobs/17", publishes=False, ends_on_signal=True),
+    "Jobs": Program("python", "worker.py", ["python3"], topic="hearsay-jobs/workers", publishes=False,
+                    ends_on_signal=True),
     "asyncio": Program("python", "tasks.py", ["python3"]),
     "C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", ends_on_signal=True),
     "C++": Program("cpp", "listen.cc", [], ["g++", "pkg-config"], build="g++ ",
@@ -53,10 +54,10 @@ PROGRAMS = {
     "Node.js": Program("js", "example.mjs", ["node"]),
     "Go": Program("go", "example.go", ["go", "run"]),
     "A service in Go": Program("go", "example.go", ["sh", "-c", 'go build -o example "$0" && exec ./example'], ["go"],
-                               topic="jobs/17", publishes=False, ends_on_signal=True, answers=True),
-    "A service in Node.js": Program("js", "example.mjs", ["node"], topic="jobs/17", publishes=False,
+                               topic="hearsay-jobs/resize", publishes=False, ends_on_signal=True, answers=True),
+    "A service in Node.js": Program("js", "example.mjs", ["node"], topic="hearsay-jobs/resize", publishes=False,
                                     ends_on_signal=True, answers=True),
-    "A worker in C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", topic="jobs/17",
+    "A worker in C": Program("c", "listen.c", [], ["gcc", "pkg-config"], build="gcc ", topic="hearsay-jobs/resize",
                              publishes=False, ends_on_signal=True),
     "A first exchange": Program("python", "first.py", ["python3"], document="docs/reference/WRITING-A-CLIENT.md",
                                 survives=False),
@@ -83,8 +84,8 @@ class Example(Case):
         self.alpha = self.daemon("alpha").start()
         self.alpha.call("network.create", name="office")
         for _, text in blocks(DOCUMENT, HEADING):
-            if text.startswith("sudo hearsay queue create"):
-                self.assertEqual(self.alpha.command(*shlex.split(text)[2:]).returncode, 0)
+            if text.startswith("hearsay queue create"):
+                self.assertEqual(self.alpha.command(*shlex.split(text)[1:]).returncode, 0)
 
     def test_it_prints_what_comes_also_after_a_restart(self):
         with self.alpha.api() as api:

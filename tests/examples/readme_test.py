@@ -26,10 +26,9 @@ EVERYDAY = {
     "echo done | hearsay publish jobs/17": "",
     "tail -f app.log | hearsay publish logs --lines": "",
     "hearsay subscribe 'jobs/*' --json": '"payload":"done"',
-    "hearsay queue create resize 'jobs/*'": "",
-    "hearsay queue set resize 'jobs/*'": "",
-    "hearsay subscribe --queue resize --exec ./resize": "resized done",
-    "hearsay publish jobs/resize cat.jpg": "",
+    "hearsay queue create resize": "",
+    "hearsay enqueue resize cat.jpg": "",
+    "hearsay subscribe --queue resize --exec ./resize": "resized cat.jpg",
     "hearsay queues": "resize",
     "hearsay subscribe deploy --since 10min": "v2 is out",
     "hearsay subscribe deploy --follow=jobs": "",
@@ -101,7 +100,7 @@ class Readme(Typed):
         self.type(b, "hearsay answer load --exec uptime")
         eventually(lambda: a.command("ask", "load").returncode == 0, "beta to answer")
         with b.api() as listener:
-            listener.call("subscribe", topics=["jobs/17", "jobs/resize", "logs", "deploy"])
+            listener.call("subscribe", topics=["jobs/17", "logs", "deploy"])
             for line in EVERYDAY:
                 with self.subTest(line):
                     process = self.type(a, line)
@@ -114,7 +113,7 @@ class Readme(Typed):
                         self.assertIn(EVERYDAY[line], self.finish(a, process, line))
                     if "publish" in line:
                         self.assertIn(listener.next_event("message")[1],
-                                      (b"done\n", b"one line", b"cat.jpg", b"v2 is out", b"v3"))
+                                      (b"done\n", b"one line", b"v2 is out", b"v3"))
                     self.end(process)
 
     def test_everyday_over_a_restart_of_the_daemon(self):
