@@ -26,7 +26,7 @@ struct QueueRecord {
     Texts stranded = {};
 
     // A stored record may lack the rest, so in each part the default loses every merge.
-    std::uint64_t topics_version = 0;  // 0: they were never set, so workers may add patterns
+    std::uint64_t topics_version = 0;  // 0: they were never set, so a merge unites them
     // Patterns that were removed. A publisher may have accepted jobs before it heard of that.
     Texts former_topics = {};
     std::uint64_t attempts_version = 0;

@@ -304,8 +304,7 @@ hearsay_group_options group_options(const SubscribeOptions& options) {
     if (how.since_id != nullptr)
         throw CLI::ValidationError(
             options.queue ? "--queue" : "--group",
-            std::string("remembers its position; with it, --since takes a time, at which a new ") +
-                (options.queue ? "queue" : "group") + " starts");
+            "remembers its position; with it, --since takes a time, at which a new group starts");
     return {static_cast<std::uint32_t>(options.exec ? options.exec_jobs : 1),
             static_cast<std::uint32_t>(confirm_timeout(options).count()), options.attempts,
             how.since_ms};
@@ -341,9 +340,10 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
             ->excludes("--follow")
             ->excludes("--ordered");
     };
-    add_kind("--queue", options.queue,
-             "Be a worker of the durable queue NAME, which keeps each job on disk until one worker "
-             "has done it; needs --exec. A TOPIC creates the queue or is added to it");
+    add_kind(
+        "--queue", options.queue,
+        "Be a worker of the durable queue NAME, which keeps each job on disk until one worker "
+        "has done it; needs --exec. The queue has to exist, and a TOPIC only filters its jobs");
     add_kind("--group", options.group,
              "Be a worker of the queue group NAME: each message goes to one worker, and waits in "
              "memory only for its lifetime")
@@ -409,7 +409,7 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         "subscribe", "Print messages as they arrive, or work on the jobs of a queue");
     verb.add_option("TOPIC", options->topics,
                     "Topics to receive; * matches any characters, ? matches one (quote them). A "
-                    "worker of an existing queue needs none");
+                    "worker of a queue needs none");
     add_stream_options(verb, *options);
     CLI::Option* const raw =
         verb.add_flag("--raw", options->is_raw, "Print only the payloads, unchanged");

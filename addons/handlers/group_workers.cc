@@ -66,12 +66,12 @@ void GroupWorkers::advance(std::list<Rule>& rules, bool may_take, const Take& ta
     }
 }
 
-// A new one begins with the messages since the handler's file was written, as any handler does.
+// A new group begins with the messages since the handler's file was written, as any handler does.
 void GroupWorkers::join(Worker& worker) const {
     const config::Handler& handler = worker.handler;
     hearsay_group_options options{1, static_cast<std::uint32_t>(kConfirmTimeout.count()), 0, 0};
     if (const std::uint64_t since_ms = worker.rule->since_ms;
-        since_ms != 0 && !handler.names_only_queue)
+        since_ms != 0 && handler.queue.empty())
         options.since_ms = static_cast<std::uint32_t>(
             std::min(std::max(unix_ms(), since_ms) - since_ms + 1, kGroupSinceMaxMs));
     worker.client.connect(socket_);

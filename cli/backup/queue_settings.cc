@@ -15,7 +15,6 @@ config::NetworkPlan::Queue plan_of_record(const std::string& name, const api::Qu
                                      .max_bytes = saved.max_bytes,
                                      .attempts = saved.attempts,
                                      .expires_seconds = static_cast<std::uint64_t>(expires),
-                                     .has_fixed_topics = saved.topics_version > 0,
                                      .is_paused = saved.is_paused(),
                                      .max_running = saved.max_running,
                                      .max_rate_per_day = saved.max_rate.per_day,
@@ -59,10 +58,8 @@ void create_saved_queue(Visit& visit, const config::NetworkPlan::Queue& queue) {
         created["max_rate"] = api::JobRate{queue.max_rate_per_day}.per_second();
     if (queue.is_keyed) created["keyed"] = true;
     visit.ask("queue.create", created);
-    Json fixed = name;
-    if (queue.has_fixed_topics) fixed["topics"] = queue.topics;
-    if (queue.attempts != 0) fixed["attempts"] = queue.attempts;
-    if (fixed != name) visit.ask("queue.set", fixed);
+    if (queue.attempts != 0)
+        visit.ask("queue.set", {{"queue", queue.name}, {"attempts", queue.attempts}});
     if (queue.is_paused) visit.ask("queue.pause", name);
 }
 

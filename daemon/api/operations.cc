@@ -101,18 +101,6 @@ bool is_worker(ApiChannel& from) {
     return from.hub().workers().worker_of(from.program()) != nullptr;
 }
 
-// Precondition: the worker has not subscribed yet, which would make its queue or group exist.
-void warn_of_duplicate_work(ApiChannel& from, const SubscribeRequest& request) {
-    if (request.topics.empty() || !from.caller().may(ApiRight::inspect)) return;
-    std::string warning;
-    if (!request.queue)
-        warning = warn_of_duplicate_group(*request.group, request.topics,
-                                          from.hub().groups().list(false));
-    else if (DurableQueues& queues = from.hub().queues(); !queues.exists(*request.queue))
-        warning = warn_of_duplicate_queue(*request.queue, request.topics, queues.list().queues);
-    from.output().warn(warning);
-}
-
 // A worker's `confirm` and `unsubscribe` would be ambiguous beside another subscription.
 void subscribe(ApiChannel& from, const SubscribeRequest& request) {
     if (!request.queue && !request.given_topics)
@@ -132,7 +120,10 @@ void subscribe(ApiChannel& from, const SubscribeRequest& request) {
     if (!works && (request.limit || request.attempts))
         return from.output().reply_error(
             request, {"bad_request", R"("limit" and "attempts" need a "group" or a "queue")"});
-    if (works) warn_of_duplicate_work(from, request);
+    // This comes first, since the subscription makes the group exist.
+    if (request.group && from.caller().may(ApiRight::inspect))
+        from.output().warn(warn_of_duplicate_group(*request.group, request.topics,
+                                                   from.hub().groups().list(false)));
     works ? from.hub().group_operations().subscribe(request, from.program())
           : from.subscriber().subscribe(request);
 }

@@ -43,7 +43,7 @@ public:
         if (queue.is_full)
             note("queue_full", "it is full, so publishers are refused",
                  {"hearsay queue show " + queue.name,
-                  "hearsay queue create " + queue.name + " --max-jobs N --max-bytes SIZE"});
+                  "hearsay queue set " + queue.name + " --max-jobs N --max-bytes SIZE"});
         if (queue.broken_here > 0)
             note("queue_broken_worker",
                  "a worker on this host fails every job, while other workers succeed",
@@ -143,7 +143,7 @@ private:
              (left == 0 ? "none of its holders works: " : "only one holder stores its jobs: ") +
                  some_of(lost),
              {"hearsay queue show " + queue.name,
-              "hearsay queue create " + queue.name + " --holder HOST   # if it will not return"});
+              "hearsay queue set " + queue.name + " --holder HOST   # if it will not return"});
     }
 
     // People gate restarts on `check`, so this must not make it fail. `check --copies` does.

@@ -72,13 +72,14 @@ def take_jobs(host: FullHost, numbers: range) -> None:
         eventually(lambda: count_on(host, "waiting") == 0, "the jobs to be done")
 
 
-def hand_queue_over(first: FullHost, second: FullHost) -> None:
+def hand_queue_over(first: FullHost, second: FullHost, changing: str) -> None:
+    """`changing` is the operation with which the second host's version changes the holders."""
     first.call("queue.create", queue="work", topics=["jobs/*"], holders=[first.name])
     eventually(lambda: queue_on(second), "the queue to be known")
     publish(second.daemon, range(JOBS))
     take_jobs(second, range(JOBS))
     publish(first.daemon, range(JOBS, 2 * JOBS))
-    second.call("queue.create", queue="work", holders=[first.name, second.name])
+    second.call(changing, queue="work", holders=[first.name, second.name])
     for turn, host in enumerate((first, second), 2):
         eventually(lambda: [one["state"] for one in queue_on(host)["holders"]] == ["ok", "ok"], "both holders")
         assert publish(host.daemon, range(turn * JOBS, (turn + 1) * JOBS), copies=2)["copies"] == 2
@@ -88,7 +89,7 @@ def hand_queue_over(first: FullHost, second: FullHost) -> None:
 
 
 def mixed_holders(old: Build, new: Build) -> str:
-    for first, second in ((old, new), (new, old)):
+    for first, second, changing in ((old, new, "queue.set"), (new, old, "queue.create")):
         with tempfile.TemporaryDirectory() as place, network(place, first=first, second=second) as hosts:
-            hand_queue_over(*hosts)
+            hand_queue_over(*hosts, changing)
     return "each version worked from the other's database, was filled by it, and then alone had just the open jobs"

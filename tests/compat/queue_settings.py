@@ -39,7 +39,7 @@ def settings_of_release(old: Build, new: Build) -> None:
 def handover_to_release(old: Build, new: Build) -> None:
     with tempfile.TemporaryDirectory() as place, network(place, a=new, b=new, c=new, heir=old) as (*holders, heir):
         holders[0].call("queue.create", queue="work", topics=["jobs/*"], holders=["a", "b", "c"])
-        holders[0].call("queue.create", queue="work", holders=[])
+        holders[0].call("queue.set", queue="work", holders=[])
         publish(holders[0].daemon, range(JOBS))
         eventually(lambda: all(queue_on(host).get("copies") == 3 for host in holders), "three copies")
         for host in holders:

@@ -42,7 +42,7 @@ class Queues(Promises):
             token = daemon.start().call("network.token")["token"]
             heir.start().call("network.join", token=token, seeds=[daemon.address()])
             eventually(lambda: heir.name in alive(daemon) and queue_on(heir), "the new host to know the queue")
-            daemon.call("queue.create", queue="work", holders=[daemon.name, heir.name])
+            daemon.call("queue.set", queue="work", holders=[daemon.name, heir.name])
             eventually(lambda: queue_on(heir)["copies"] == 2, "the new holder to be filled")
             daemon.stop(signal.SIGKILL)
             eventually(lambda: alive(heir) == {heir.name}, "the first holder to have failed")

@@ -322,6 +322,12 @@ class Kombu(Case):
         self.assertEqual([(len(each["topics"]), each["expires"]) for each in self.client.queues()], [(2, 2)] * 2)
         self.assertEqual(written.get(timeout=WAIT).payload, "one")
 
+    def test_a_queue_that_was_deleted_comes_back_with_its_consumer(self):
+        queue = self.connect(prefix="shop").SimpleQueue("q")
+        self.client.delete_queue("shop.q")
+        queue.consumer.consume()
+        self.assertEqual([(each["name"], each["workers"]) for each in self.client.queues()], [("shop.q", 1)])
+
     def test_only_the_queues_of_python_socketio_end_with_their_readers(self):
         def declare(name):  # as its KombuManager does
             return connection.SimpleQueue(kombu.Queue(name, kombu.Exchange("socketio", "fanout", durable=False),

@@ -228,6 +228,9 @@ withHosts("the limits of a queue are set and removed", 1, async ({ queues }) => 
   assert.deepEqual(await limits(), [4, 0.5]);
   await queues.set("q", { maxRunning: Infinity, maxRate: 20 });
   assert.deepEqual(await limits(), [undefined, 20]);
+  await assert.rejects(queues.create("q", "t", { holders: ["host1"] }), { code: "queue_exists" });
+  await queues.set("q", { holders: ["host1"] });
+  assert.equal((await queues.list())[0].named_holders, true);
 });
 
 withHosts("a job is found by its own id", 1, async ({ queues }) => {

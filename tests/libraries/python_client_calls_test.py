@@ -97,6 +97,7 @@ class Blocking(Case):
         eventually(lambda: [job["attempts"] for job in self.client.queue_jobs("q")] == [0], "one job to be left")
 
     def test_a_handler_can_drain_its_own_worker(self):
+        self.client.create_queue("q", "t")
         worker = self.client.work("t", lambda job: worker.drain(), queue="q")
         self.client.publish("t", "")
         worker.wait()
@@ -109,6 +110,7 @@ class Blocking(Case):
             may_end.wait(WAIT)
 
         started, may_end = [], threading.Event()
+        self.client.create_queue("q", "t")
         worker = self.client.work("t", confirm_first, queue="q")
         self.client.publish_many("t", ["first", "second"])
         eventually(lambda: started and worker._feed._unsettled and not worker._feed._waiting, "the second job to wait")

@@ -210,6 +210,7 @@ class Async(Case):
                 await inner
 
         attempts = asyncio.Queue()
+        await self.other.create_queue("q", "t")
         with self.assertLogs("hearsay"):
             await self.other.work("t", work, queue="q", retry_delay=0)
             await self.other.publish("t", "")
@@ -227,6 +228,7 @@ class Async(Case):
                 finished.append(job)
 
         began, stopping, finished = asyncio.Event(), asyncio.Future(), []
+        await self.other.create_queue("q", "t")
         worker = await self.other.work("t", work, queue="q", limit=2)
         await self.other.publish_many("t", ["slow", "stop"])
         await asyncio.wait_for(await asyncio.wait_for(stopping, PATIENCE), PATIENCE)
@@ -282,6 +284,7 @@ class Queues(Case):
                 jobs.drain()
             raise OSError("ä" * 300)
 
+        self.client.create_queue("q", "t")
         with self.assertLogs("hearsay"), hearsay.jobs("t", queue="q", attempts=2, path=self.path) as jobs:
             sent = self.client.publish("t", "payload", headers={"k": "v"})
             jobs.run(work, retry_delay=0)

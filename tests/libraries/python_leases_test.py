@@ -127,10 +127,16 @@ class Leases(unittest.IsolatedAsyncioTestCase):
     def test_the_limits_of_a_queue_are_set_and_removed(self):
         def limits():
             return [self.client.queues()[0].get(key) for key in ("max_running", "max_rate")]
-        self.client.create_queue("q", max_running=4, max_rate=0.5)
+        self.client.set_queue("q", max_running=4, max_rate=0.5)
         self.assertEqual(limits(), [4, 0.5])
         self.client.set_queue("q", max_running=0, max_rate=20)
         self.assertEqual(limits(), [None, 20])
+
+    def test_only_set_queue_changes_the_holders_and_the_expiry(self):
+        settings = {"holders": self.host.name, "expires": 3600}
+        self.assertRaisesRegex(hearsay.Refused, "queue set q", self.client.create_queue, "q", **settings)
+        self.client.set_queue("q", **settings)
+        self.assertEqual([self.client.queues()[0][key] for key in ("named_holders", "expires")], [True, 3600])
 
     def test_a_job_is_found_by_its_own_id(self):
         job = self.client.enqueue("q", "t", "", job_id="one")

@@ -802,7 +802,7 @@ class Queues(Hosts):
 
     def test_failed_job_keeps_its_error_and_backs_off(self):
         self.start_hosts(1)
-        worker = self.obeying(self.host, "queue t/* q", "publish t/bad 1")
+        worker = self.obeying(self.host, "create q t/*", "queue t/* q", "publish t/bad 1")
         for attempt in (1, 2):
             self.assertRegex(worker("job"), f"^t/bad {attempt} ")
             failed = time.monotonic()
@@ -814,7 +814,7 @@ class Queues(Hosts):
     @unittest.skipIf(LANGUAGE == "c", "it has no handlers")
     def test_running_job_is_extended_until_its_handler_is_cancelled(self):
         self.start_hosts(1)
-        worker = self.obeying(self.host, "extend queue q 5000")
+        worker = self.obeying(self.host, "create q t/*", "extend queue q 5000")
         began = time.monotonic()
         self.publish("t/long")
         self.assertEqual(worker("job"), "t/long 1 0 -")
@@ -828,7 +828,8 @@ class Queues(Hosts):
     def test_delay_and_job_id(self):
         self.start_hosts(1)
         began = time.monotonic()
-        worker = self.obeying(self.host, "queue t/* q", "enqueue t/later 1000 - 0", *["enqueue t/once 0 id 0"] * 2)
+        worker = self.obeying(self.host, "create q t/*", "queue t/* q", "enqueue t/later 1000 - 0",
+                              *["enqueue t/once 0 id 0"] * 2)
         got = [(worker("job").split()[0], worker("done")) for _ in range(2)]
         self.assertGreater(time.monotonic() - began, 0.99)
         self.assertEqual(sorted(got), [("t/later", "ok"), ("t/once", "ok")])
@@ -987,26 +988,32 @@ class Leases(WithQueue):
         eventually(lambda: self.stored()[0]["state"] == "failed", "the job to fail")
         self.assertRegex("{attempts} {error}".format_map(self.stored()[0]), "^1 .*as told")
 
-    def test_name_alone_creates_and_widens_nothing(self):
+    def test_worker_creates_and_widens_nothing(self):
         self.create_queue()
-        worker = Program(self, self.host)
-        self.assertEqual([worker("join qq"), worker("join q")], ["refused no_such_queue", "ok"])
+        for line in "join qq", "queue t/* qq":
+            self.assertEqual(Program(self, self.host)(line), "refused no_such_queue")
+        narrow = self.obeying(self.host, "queue t/b q", "publish t/a 1", "publish t/b 1")
+        self.assertRegex(narrow("job"), "^t/b 1 ")
+        wide = self.obeying(self.host, "queue * q", "publish payroll 1")
+        self.assertRegex(wide("job"), "^t/a 1 ")
+        self.assertCountEqual([job["topic"] for job in self.stored()], ["t/a", "t/b"])
         self.assertEqual([(one["name"], one["topics"]) for one in self.call("queues")["queues"]], [("q", ["t/*"])])
 
-    def test_name_alone_waits_until_the_host_has_caught_up(self):
+    def test_worker_waits_until_the_host_has_caught_up(self):
         self.create_queue()
         daemon = self.proxy(BootingDaemon)
-        worker = Program(self, daemon)
-        worker.tell("join later")
-        if LANGUAGE == "c":  # it waits in the next call, as a program may have an event loop
-            self.assertEqual(worker.answer(), "ok")
-            worker.tell("job")
-        eventually(lambda: daemon.refusals > 1, "a second try")
-        self.call("queue.create", queue="later", topics=["u/*"])
-        if LANGUAGE != "c":
-            self.assertEqual(worker.answer(), "ok")
-        eventually(lambda: any(one["name"] == "later" and one["workers"] for one in self.call("queues")["queues"]),
-                   "the worker")
+        for name, line in ("later", "join later"), ("filtered", "queue u/* filtered"):
+            worker, daemon.refusals = Program(self, daemon), 0
+            worker.tell(line)
+            if LANGUAGE == "c":  # it waits in the next call, as a program may have an event loop
+                self.assertEqual(worker.answer(), "ok")
+                worker.tell("job")
+            eventually(lambda: daemon.refusals > 1, "a second try")
+            self.call("queue.create", queue=name, topics=["u/*"])
+            if LANGUAGE != "c":
+                self.assertEqual(worker.answer(), "ok")
+            eventually(lambda n=name: any(one["name"] == n and one["workers"] for one in self.call("queues")["queues"]),
+                       "the worker")
 
     def test_grace_and_cut_off_wait_are_sent(self):
         self.create_queue()

@@ -19,7 +19,8 @@ class Crash(Exception):
 
 
 class Worker(threading.Thread):
-    """Does each job with work(number), which may raise. It connects again whenever it has lost its daemon."""
+    """Does each job with work(number), which may raise. It connects again whenever it has lost its daemon.
+    As a program would, it first creates a queue that its host does not know."""
 
     def __init__(self, host, work=lambda number: None, **options):
         super().__init__(daemon=True)
@@ -28,7 +29,13 @@ class Worker(threading.Thread):
         self.starts, self.done, self.events = [], [], []
         self.is_stopped = False
         self.confirming = threading.Lock()  # stop() must not cut off the confirmation of what counts as done
-        self.api = self.connect()
+        try:
+            self.api = self.connect()
+        except Refused as error:
+            if error.code not in ("no_such_queue", "busy"):
+                raise
+            host.call("queue.create", queue=self.options["queue"], topics=self.options["topics"])
+            self.api = self.connect()
         self.start()
 
     def connect(self):

@@ -60,6 +60,7 @@ class Programs(Console):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         self.serve(a, "stock", "stock/*", failed=False)
         self.program(c, MARKUP, "subscribe", topics=["orders/*", "x" * 200, "a", "b", "c"])
+        c.call("queue.create", queue="mail", topics=["mail/*"])
         self.program(c, "mailer", "subscribe", topics=["mail/*"], queue="mail")
         site = self.web(a)
         self.browser.open(site.url + "#programs", 1280)
@@ -170,6 +171,7 @@ class Programs(Console):
 
     def test_the_overview_counts_a_job_as_one_message(self):
         a, b, _ = self.network_of("alpha", "beta", "gamma")
+        b.call("queue.create", queue="mail", topics=["mail/*"])
         worker = self.program(b, "mailer", "subscribe", topics=["mail/*"], queue="mail")
         eventually(lambda: a.call("queues")["queues"], "the queue on alpha")
         self.browser.open(self.web(a).url + "#topics", 1280)
@@ -191,6 +193,7 @@ class Programs(Console):
     def test_a_job_whose_pause_is_over_says_what_it_waits_for(self):
         a, = self.network_of("alpha")
         with a.api() as worker:
+            worker.call("queue.create", queue="mail", topics=["mail/*"])
             worker.call("subscribe", topics=["mail/*"], queue="mail")
             job = a.call("publish", b"", topic="mail/welcome")["message"]
             worker.next_event("message")

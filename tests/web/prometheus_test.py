@@ -53,6 +53,7 @@ class Figures(Viewed):
 
     def work(self, daemon, jobs):
         with daemon.api() as worker:
+            worker.call("queue.create", queue="mail", topics=["mail/*"])
             worker.call("subscribe", topics=["mail/*"], queue="mail")
             for _ in range(jobs):
                 daemon.call("publish", b"", topic="mail/1")

@@ -180,7 +180,7 @@ export const queues = {
     numberColumn("Done", (q) => q.counts?.done ?? null, count),
     numberColumn("Size", (q) => q.counts?.bytes ?? null, bytes),
   ],
-  empty: () => "There is no durable queue. `hearsay subscribe TOPIC --queue NAME --exec COMMAND` creates one.",
+  empty: () => "There is no durable queue. `hearsay queue create NAME` creates one.",
   note: (state) => (state.queues.length === 0 ? ""
     : "The name of a queue leads to its jobs. `hearsay queue retry NAME` runs the failed ones again."),
 };

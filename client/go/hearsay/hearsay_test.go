@@ -372,6 +372,10 @@ func TestTheLimitsOfAQueueAreSetAndRemoved(t *testing.T) {
 	equal(t, limits(), []any{4, 0.5})
 	equal(t, client.SetQueue(ctx, "q", hearsay.QueueSettings{MaxRunning: -1, MaxRate: 20}), nil)
 	equal(t, limits(), []any{0, 20.0})
+	holders := []string{"host1"}
+	equal(t, code(client.CreateQueue(ctx, "q", nil, &hearsay.QueueOptions{Holders: holders})), "queue_exists")
+	equal(t, client.SetQueue(ctx, "q", hearsay.QueueSettings{Holders: holders}), nil)
+	equal(t, client.CreateQueue(ctx, "q", nil, &hearsay.QueueOptions{Holders: holders}), nil)
 }
 
 func TestAJobIsFoundByItsOwnID(t *testing.T) {

@@ -46,7 +46,7 @@ type WorkOptions struct {
 	// RetryDelay is the pause after a failed attempt. The default is 1 second, which a queue doubles
 	// with each attempt, up to an hour.
 	RetryDelay time.Duration
-	// Since makes a new queue or group begin with what this host has received in that time.
+	// Since makes a new group begin with what this host has received in that time.
 	Since time.Duration
 	// OnGap must not block, but may call Close. By default gaps are logged. A queue has none.
 	OnGap func(Gap)
@@ -87,7 +87,7 @@ type Worker struct {
 //
 //	worker, err := client.WorkQueue(ctx, "resize", nil, handler, nil)
 //
-// That joins an existing queue. With topics it creates or widens the queue if need be.
+// The queue has to exist: see CreateQueue. With topics, the worker takes only their jobs.
 func (c *Client) WorkQueue(ctx context.Context, queue string, topics []string, handler JobHandler,
 	options *WorkOptions) (*Worker, error) {
 	o := orZero(options)
@@ -141,7 +141,7 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 		r := w.request()
 		r["recall"] = true // this lasts for the connection
 		return r
-	}, awaitsSync: len(topics) == 0}
+	}, awaitsSync: w.kind == "queue"}
 	if err := w.stream.start(ctx); err != nil {
 		return nil, err
 	}

@@ -184,6 +184,8 @@ class Channel(virtual.Channel):
             self._bind(queue, self._topic(exchange, "") + ".".join(filter(None, chosen)))
 
     def _bind(self, queue: str, pattern: str) -> None:
+        """The daemon adds patterns to a queue that exists only if it has the name and the first binding that _name()
+        and _new_queue() give it (daemon/messaging/queues/redeclaration.cc)."""
         if inbox := self._transient.get(queue):
             inbox.bind(pattern, self._path)
             return
@@ -296,9 +298,10 @@ class Channel(virtual.Channel):
         """A job is extended for as long as its process runs, since Celery has time limits of its own. The timeout has
         to outlast a task that holds the GIL."""
         self._renew(queue)
-        patterns = [] if self._described(queue) else [self._topic("", queue)]
+        if not self._described(queue):
+            self._bind(queue, self._topic("", queue))
         timeout = min(max(float(_seconds(self.visibility_timeout) or math.inf), _TIMEOUT_DEFAULT), _DELAY_MAX)
-        return jobs(*patterns, queue=self._name(queue), limit=limit, timeout=timeout, run_max=math.inf,
+        return jobs(queue=self._name(queue), limit=limit, timeout=timeout, run_max=math.inf,
                     grace=_duration(self.grace), cut_off_wait=_duration(self.cut_off_wait), path=self._path)
 
     def basic_cancel(self, consumer_tag: str) -> None:

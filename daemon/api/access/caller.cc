@@ -13,11 +13,7 @@ std::string refused_action(const ApiRequest& request, ApiRight right) {
     using enum ApiRight;
     if (right == publish || right == ask) return "publish";
     if (right == answer && request.find<std::string>("group") != nullptr) return "join a group";
-    if (request.op->name == "subscribe" && request.find<std::string>("queue") != nullptr) {
-        if (right == answer) return "work on a queue";
-        if (right == create)
-            return "create a queue or add patterns to it, as `hearsay queue create` does";
-    }
+    if (right == answer && request.find<std::string>("queue") != nullptr) return "work on a queue";
     const std::string name(request.op->name);
     const bool is_verb = right == read || right == answer || right == get || right == set;
     return is_verb ? name : "perform the operation " + name;

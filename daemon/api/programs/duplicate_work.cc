@@ -8,16 +8,15 @@
 namespace hearsay::host {
 namespace {
 
-// The names of the queues or groups that take some of `topics`. None if `name` exists already.
-template <typename Listed>
+// The names of the groups that take some of `topics`. None if `name` exists already.
 std::vector<std::string_view> names_on_topics(const std::string& name, const api::Texts& topics,
-                                              const std::vector<Listed>& all) {
+                                              const std::vector<api::Group>& all) {
     const auto is_wanted = [&](const std::string& pattern) {
         return std::ranges::any_of(
             topics, [&](const std::string& one) { return config::globs_overlap(one, pattern); });
     };
     std::vector<std::string_view> names;
-    for (const Listed& other : all) {
+    for (const api::Group& other : all) {
         if (other.name == name) return {};
         if (std::ranges::any_of(other.topics, is_wanted)) names.emplace_back(other.name);
     }
@@ -25,17 +24,6 @@ std::vector<std::string_view> names_on_topics(const std::string& name, const api
 }
 
 }  // namespace
-
-std::string warn_of_duplicate_queue(const std::string& name, const api::Texts& topics,
-                                    const std::vector<api::Queue>& queues) {
-    const std::vector<std::string_view> names = names_on_topics(name, topics, queues);
-    if (names.empty()) return "";
-    const std::string other(config::closest(name, names).value_or(names.front()));
-    return "this worker asks for a new queue " + name + ", but the queue " + other +
-           " already takes jobs on these topics, so each job is stored in both. If you meant " +
-           other + ", stop this worker, run `hearsay queue delete " + name +
-           " --yes`, and start it with the queue " + other + " and no topic";
-}
 
 std::string warn_of_duplicate_group(const std::string& name, const api::Texts& topics,
                                     const std::vector<api::Group>& groups) {

@@ -119,7 +119,7 @@ std::optional<std::string> GroupOperations::refuse_widening(const WorkRequest& r
             if (is_new && closed != known->end())
                 return "the " + request.group.text() + " works on " + *closed +
                        ", which you may not read, so you may not widen it to " + pattern +
-                       ": name only your own topics, or use another " + request.group.noun();
+                       ": name only your own topics, or use another group";
         }
     return std::nullopt;
 }
@@ -142,29 +142,22 @@ void GroupOperations::subscribe(const SubscribeRequest& request, SocketProgram& 
             error && std::ranges::count(patterns_of(group), pattern) == 0)
             return output.reply_error(request, *error);
     const WorkRequest wanted = work_request(request, group, client);
-    const bool changes_queue = group.is_queue && queues_.would_change(wanted);
-    const bool widens_queue = changes_queue && queues_.exists(group.name);
     auto why = output.caller().refuse(request, ApiRight::answer, group.key());
-    if (!why && changes_queue) why = output.caller().refuse(request, ApiRight::create, group.name);
     // A worker that names only its queue would otherwise wait for ever.
     const api::Texts topics = request.topics.empty() ? queues_.topics_of(group.name) : api::Texts();
     const auto may_read = [&](const std::string& one) { return client.may(ApiRight::read, one); };
     if (!why && !topics.empty() && std::ranges::none_of(topics, may_read))
         why = output.caller().refuse(request, ApiRight::read, topics.front());
-    if (!why && (changes_queue || !group.is_queue)) why = refuse_widening(wanted, output.caller());
+    if (!why && !group.is_queue) why = refuse_widening(wanted, output.caller());
     if (why) return output.reply_error(request, {"forbidden", std::move(*why)});
     if (const auto error =
             group.is_queue ? queues_.subscribe(wanted, client) : groups_.subscribe(wanted, client))
         return output.reply_error(request, *error);
-    if (changes_queue) output.caller().record(AuditEntry::of(request));
     std::string reply = subscribed_reply(request, node_, output, resume(request, client));
-    if (const std::string unused = group.is_queue ? queues_.warn_of_unused(wanted) : "";
-        !unused.empty())
+    if (const std::string unused = queues_.warn_of_unused(wanted); !unused.empty())
         add_warning(reply, unused);
-    if (widens_queue)
-        add_warning(reply, "the " + group.text() + " now keeps the messages on these topics too");
     if (!workers_.worker_of(client)->is_unsaved) return output.reply(reply);
-    workers_.when_saved(client, group.is_queue ? queues_.confirmations() : groups_.confirmations(),
+    workers_.when_saved(client, groups_.confirmations(),
                         reply_when_subscribed(std::move(reply), output));
 }
 

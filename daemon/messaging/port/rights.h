@@ -12,7 +12,7 @@ enum class ApiRight {
     answer,       // questions of a topic
     get,          // a value
     set,
-    create,      // a queue, by its name, or add patterns to it
+    create,      // a queue, by its name
     manage,      // change or delete a queue or its jobs
     crowd,       // take more than a share of a table that all accounts use
     administer,  // this daemon

@@ -48,7 +48,7 @@ std::string warn_of_barred_holders(const LocalQueue& queue, const api::Queue& li
                (is_ban ? "that host is admitted again" : "a host is allowed");
     if (queue.record().is_named)
         return text + ", which leaves " + (staying.empty() ? "none" : some_of(staying)) +
-               ": name others with `hearsay queue create`";
+               ": name others with `hearsay queue set --holder`";
     if (staying.empty())
         return text +
                ". Its jobs move to hosts that are allowed, so keep these running until `hearsay "

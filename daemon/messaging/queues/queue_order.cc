@@ -81,6 +81,12 @@ std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& 
 
 }  // namespace
 
+api::Texts patterns_of(const api::QueueRecord& record) {
+    api::Texts patterns;
+    for (const auto& [pattern, since] : record.topics) patterns.push_back(pattern);
+    return patterns;
+}
+
 bool covers_pattern(const api::QueueRecord& record, const std::string& pattern) {
     return std::ranges::any_of(record.topics, [&](const auto& topic) {
         return config::glob_covers(topic.first, pattern);

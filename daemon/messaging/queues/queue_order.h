@@ -20,13 +20,14 @@ struct QueueOrder {
     std::optional<std::uint64_t> max_running{};  // 0 removes the limit
     std::optional<api::JobRate> max_rate{};      // likewise
     std::optional<bool> is_keyed{};
-    bool may_change_settings = true;  // of a queue that exists; else it only adds patterns
+    bool may_change_settings = true;  // its user has the right `manage`
 
     bool sets_limit_or_keys() const {
         return max_running > 0U || max_rate > api::JobRate{} || is_keyed == true;
     }
 };
 
+api::Texts patterns_of(const api::QueueRecord& record);
 bool covers_pattern(const api::QueueRecord& record, const std::string& pattern);
 
 // The error for a pattern such as `orders.>` or `a,b`, with which a queue or group would miss its

@@ -8,6 +8,7 @@
 #include "daemon/messaging/hosts/labels.h"
 #include "daemon/messaging/queues/access_changes.h"
 #include "daemon/messaging/queues/job_batch.h"
+#include "daemon/messaging/queues/redeclaration.h"
 
 namespace hearsay::host {
 
@@ -456,25 +457,16 @@ std::optional<ApiError> DurableQueues::create(const QueueOrder& order) {
     const Rosters rosters = refresh();
     if (auto error = refuse_change(order.name, rosters)) return error;
     const auto known = entries_.find(order.name);
-    api::QueueRecord record = known == entries_.end() ? api::QueueRecord{} : known->second.record;
-    if (!record.exists() &&
+    const auto before = known == entries_.end() ? api::QueueRecord{} : known->second.record;
+    if (!before.exists() &&
         living_.size() >= kCountMax + (order.is_privileged ? kReservedForRoot : 0))
         return ApiError{
             "too_many_queues",
             "a network has at most 64 queues, and root may make 8 more: delete one first"};
-    // The version of the patterns changes only once `queue set` has fixed them.
-    const auto settings = [&record] {
-        return std::tuple(record.max_jobs, record.max_bytes, record.attempts, record.expires,
-                          record.max_running, record.max_rate, record.is_keyed, record.choice,
-                          record.topics_version);
-    };
-    const bool keeps_settings = record.exists() && !order.may_change_settings;
-    const auto before = settings();
+    api::QueueRecord record = before;
     if (auto error = apply_order(order, record, rosters, now().wall)) return error;
-    if (keeps_settings && settings() != before)
-        return ApiError{"forbidden", "the queue " + order.name +
-                                         " exists with other settings or fixed topics: only root "
-                                         "and the users in api.administrators may change it"};
+    if (before.exists())
+        if (auto error = refuse_redeclaration(order, before, record)) return error;
     change_record(order.name, record);
     return std::nullopt;
 }
@@ -489,8 +481,12 @@ std::optional<ApiError> DurableQueues::refuse_setting(const std::string& name,
 }
 
 std::optional<ApiError> DurableQueues::set(const QueueOrder& order) {
-    const auto error = refuse_setting(order.name, refresh());
-    return error ? error : create(order);
+    const Rosters rosters = refresh();
+    if (auto error = refuse_setting(order.name, rosters)) return error;
+    api::QueueRecord record = entries_.at(order.name).record;
+    if (auto error = apply_order(order, record, rosters, now().wall)) return error;
+    change_record(order.name, record);
+    return std::nullopt;
 }
 
 std::optional<ApiError> DurableQueues::set_paused(const std::string& name, bool is_paused) {
@@ -522,48 +518,36 @@ std::optional<ApiError> DurableQueues::remove(const std::string& name) {
 // ---- workers ------------------------------------------------------------------------------------
 
 api::Texts DurableQueues::topics_of(const std::string& name) const {
-    api::Texts topics;
-    if (const LocalQueue* const queue = find(name))
-        for (const auto& [pattern, since] : queue->record().topics) topics.push_back(pattern);
-    return topics;
+    return exists(name) ? patterns_of(find(name)->record()) : api::Texts();
 }
 
 std::string DurableQueues::warn_of_unused(const WorkRequest& request) const {
     const LocalQueue* const queue = request.group.is_queue ? find(request.group.name) : nullptr;
-    if (queue == nullptr || queue->record().topics_version == 0) return "";
+    if (queue == nullptr) return "";
     for (const std::string& pattern : request.topics)
         if (!covers_pattern(queue->record(), pattern))
-            return "the patterns of the " + request.group.text() + " were set to " +
-                   some_of(topics_of(queue->name())) + ", so " + pattern + " is not added";
+            return "the " + request.group.text() + " takes only " +
+                   some_of(topics_of(queue->name())) + ", and " + pattern +
+                   " is not added, since a worker's patterns only filter: see `hearsay queue set`";
     return "";
-}
-
-bool DurableQueues::would_change(const WorkRequest& request) const {
-    const LocalQueue* const queue = find(request.group.name);
-    return std::ranges::any_of(request.topics, [&](const std::string& pattern) {
-        return queue == nullptr ||
-               (queue->record().topics_version == 0 && !covers_pattern(queue->record(), pattern));
-    });
 }
 
 std::optional<ApiError> DurableQueues::subscribe(const WorkRequest& request, Program& client) {
     if (has_stopped_) return error_of(refusals::kLeaving);
-    // A record that has just arrived may have the queue, or fix its patterns.
-    if (is_stale_ && (!exists(request.group.name) || would_change(request))) refresh();
-    if (request.topics.empty() && !exists(request.group.name))
-        return unknown_queue(request.group.name);
-    const bool is_change = would_change(request);
-    auto error = services_.dispatch.workers.refuse(request, client);
-    if (!error && is_change)
-        error = create({.name = request.group.name,
-                        .topics = request.topics,
-                        .since = request.since,
-                        .is_privileged = client.is_service("")});
-    if (error) return error;
-    LocalQueue& queue = *entries_.at(request.group.name).queue;
+    const std::string& name = request.group.name;
+    if (is_stale_ && !exists(name)) refresh();  // its record may just have arrived
+    if (!exists(name)) {
+        ApiError error = unknown_queue(name);
+        if (error.code == "no_such_queue")
+            error.message += ". A worker does not create its queue; if the name is right, run `" +
+                             queue_command("create", name, request.topics) + "`";
+        return error;
+    }
+    if (auto error = services_.dispatch.workers.refuse(request, client)) return error;
+    LocalQueue& queue = *entries_.at(name).queue;
     is_stale_ |= queue.seat() == nullptr;
     LocalQueue::Seat& seat = queue.join();
-    services_.dispatch.workers.add(request, client, seat.member, seat.window, is_change);
+    services_.dispatch.workers.add(request, client, seat.member, seat.window, false);
     return std::nullopt;
 }
 
@@ -680,7 +664,7 @@ std::optional<ApiError> DurableQueues::retire(bool is_on, std::uint64_t& jobs) {
         if (queue.holders().has_self && entry->record.is_named)
             return ApiError{"no_holder", "this host is a named holder of the queue " +
                                              queue.name() +
-                                             ": name others with `hearsay queue create`"};
+                                             ": name others with `hearsay queue set --holder`"};
         if (left > 0 && queue.holders().are_known && !queue.has_candidates(rosters))
             return ApiError{"no_holder", "no other living host can hold the queue " + queue.name()};
     }

@@ -33,8 +33,9 @@ public:
         : services_{node, now, disk, dispatch, names}, feed_(feed) {}
 
     // confirmations() tell when these are on disk. Precondition: the options are within bounds.
+    // A queue that exists is left as it is: see redeclaration.h.
     std::optional<ApiError> create(const QueueOrder& order);
-    // Like create(), but the queue has to exist.
+    // Changes a queue that exists.
     std::optional<ApiError> set(const QueueOrder& order);
     // Resuming also ends any wait of this host for the other holders.
     std::optional<ApiError> set_paused(const std::string& name, bool is_paused);
@@ -48,10 +49,9 @@ public:
     }
     // None if there is no such queue.
     api::Texts topics_of(const std::string& name) const;
-    // Of a worker's patterns that a queue whose patterns were set does not take.
+    // Names a pattern of the worker that matches more than the queue takes. Empty: there is none.
     std::string warn_of_unused(const WorkRequest& request) const;
-    // Whether subscribe() would create the queue or add patterns to it.
-    bool would_change(const WorkRequest& request) const;
+    // The queue has to exist, and the worker's patterns only filter its jobs.
     std::optional<ApiError> subscribe(const WorkRequest& request, Program& client);
 
     // Whether a message on this topic is a job.

@@ -210,6 +210,7 @@ class AllowLists(Case):
 
     def test_the_errors_of_jobs_are_kept_from_an_account_that_may_not_read_their_topic(self):
         worker = self.enterContext(self.host.api())
+        worker.call("queue.create", queue="orders", topics=["orders/new"])
         worker.call("subscribe", topics=["orders/new"], queue="orders", attempts=1)
         self.host.call("publish", b"1", topic="orders/new")
         worker.call("release", message=worker.next_event("message")[0]["id"], failed=True, error="private")

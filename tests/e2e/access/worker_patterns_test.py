@@ -11,30 +11,35 @@ RIGHTS = f'[[api.topic]]\nmatch = "pay/*"\nread = [{PAYER}]\n'
 
 
 class WorkerPatterns(JobsCase):
-    def check(self, kind):
-        a, b = self.network_of("a", "b", config=RIGHTS)
-        worker = self.worker(b, topics=["pay/*"], **{kind: "pay"})
+    def begin(self, kind):
+        self.kind = kind
+        self.host, b = self.network_of("a", "b", config=RIGHTS)
+        self.payer = self.worker(b, topics=["pay/*"], **{kind: "pay"})
+        eventually(lambda: self.patterns() == [["pay/*"]], "the pattern")
 
-        def patterns():
-            return [sorted(one["topics"]) for one in a.call(f"{kind}s")[f"{kind}s"]]
+    def patterns(self):
+        return [sorted(one["topics"]) for one in self.host.call(f"{self.kind}s")[f"{self.kind}s"]]
 
-        eventually(lambda: patterns() == [["pay/*"]], "the pattern")
-        for wider in ("*", "p*", "*/eu"):
-            with self.assertRaisesRegex(Refused, r"forbidden.*pay/\*"):
-                call_as(USER, a, "subscribe", topics=["mail", wider], **{kind: "pay"})
-        self.assertEqual(patterns(), [["pay/*"]])
-        publish(a, [1], topic="pay/eu")
-        eventually(lambda: done_by(worker) == [1], "the job")
-        # Workers with topics of their own can still share the name, and so can a reader of all topics.
-        call_as(USER, a, "subscribe", topics=["mail"], **{kind: "pay"})
-        call_as(PAYER, a, "subscribe", topics=["*"], **{kind: "pay"})
-        call_as(USER, a, "subscribe", topics=["*"], **{kind: "pay"})
+    def assert_unchanged(self):
+        self.assertEqual(self.patterns(), [["pay/*"]])
+        publish(self.host, [1], topic="pay/eu")
+        eventually(lambda: done_by(self.payer) == [1], "the job")
 
     def test_a_group(self):
-        self.check("group")
+        self.begin("group")
+        for wider in ("*", "p*", "*/eu"):
+            with self.assertRaisesRegex(Refused, r"forbidden.*pay/\*"):
+                call_as(USER, self.host, "subscribe", topics=["mail", wider], group="pay")
+        self.assert_unchanged()
+        # Workers with topics of their own can still share the name, and so can a reader of all topics.
+        for user, pattern in ((USER, "mail"), (PAYER, "*"), (USER, "*")):
+            call_as(user, self.host, "subscribe", topics=[pattern], group="pay")
 
     def test_a_queue(self):
-        self.check("queue")
+        self.begin("queue")
+        for wider in ("*", "p*", "*/eu"):
+            call_as(USER, self.host, "subscribe", topics=["mail", wider], queue="pay")
+        self.assert_unchanged()
 
 
 if __name__ == "__main__":

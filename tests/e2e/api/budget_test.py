@@ -132,7 +132,7 @@ class Budget(JobsCase):
     def test_root_can_make_queues_when_a_program_has_taken_all(self):
         def make(host, uid, number):
             try:
-                return bool(call_as(uid, host, "subscribe", queue=f"q{number}", topics=[f"q/{number}"]))
+                return bool(call_as(uid, host, "queue.create", queue=f"q{number}", topics=[f"q/{number}"]))
             except Refused as error:
                 return self.assertEqual(error.code, "too_many_queues")
         self.assertEqual(sum(bool(make(self.host, CARELESS[0], number)) for number in range(70)), 64)

@@ -38,7 +38,7 @@ class Scripts(JobsCase):
         self.assertEqual(self.purge(b), ("", None))
         shutil.copy(key, b.state)
         b.start().call("network.role", member="b", name="ops")
-        b.call("queue.create", queue="work", holders=["b"])
+        b.call("queue.set", queue="work", holders=["b"])
         b.command("queue", "import", *kept.glob("jobs/*/work.db"), check=True)
         self.await_count([b], waiting=12)
 

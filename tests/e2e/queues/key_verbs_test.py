@@ -50,7 +50,7 @@ class KeyVerbs(JobsCase, HandlersCase):
         self.assertEqual(handlers.lines(), [f"{KEY}:1", f"{KEY}:2", ":3"])
 
     def test_a_blocked_key_is_named_with_the_command_that_frees_it(self):
-        self.command("queue", "create", "work", "--keyed")
+        self.command("queue", "set", "work", "--keyed")
         self.publish_lines("first\nsecond\n", "--job-key", KEY)
         self.work("false", 1, "--attempts", "1")
         shown = eventually(lambda: re.search("(?s)Blocked.*", self.command("queue", "show", "work")), "the key")[0]

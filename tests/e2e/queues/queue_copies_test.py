@@ -87,7 +87,7 @@ class Copies(JobsCase):
                       a.command("network", "allow", "hearsay/queue/work", "payer").stderr)
         eventually(lambda: "hearsay/queue/work" in str(c.call("network.rules")), "the ACL")
         a.stop()
-        c.call("queue.create", queue="work", holders=["c"])
+        c.call("queue.set", queue="work", holders=["c"])
         eventually(lambda: "on a: it has jobs that no living holder has" in c.command("check").stdout, "the finding")
         self.assertNotEqual(c.command("check", "--copies").returncode, 0)
         a.start()

@@ -78,7 +78,7 @@ class Limits(JobsCase):
 
     def test_a_restart_does_not_begin_a_slow_rate_anew(self):
         a, = self.queue_network("a")
-        self.queue(a, "create", "work", "--max-rate", "1/h")
+        self.queue(a, "set", "work", "--max-rate", "1/h")
         worker = self.worker(a)
         publish(a, range(2))
         self.await_count([a], done=1)

@@ -15,7 +15,7 @@ class Settings(JobsCase):
 
     def test_set_removes_a_pattern_for_good_and_keeps_its_jobs(self):
         a, b = self.queue_network("a", "b")
-        b.call("subscribe", topics=["*"], queue="work")
+        b.call("queue.set", topics=["*"], queue="work")
         publish(b, [1], topic="deploy")
         b.stop()
         self.queue(a, "set", "work", "jobs/*", "--max-jobs", "1", "--yes")
@@ -93,7 +93,7 @@ class Settings(JobsCase):
         self.assertEqual(queue_on(a)["expires"], 3600)
         self.queue(a, "set", "work", "--expires", "never")
         self.assertNotIn("expires", queue_on(a))
-        a.call("queue.create", queue="work", expires=0.2)
+        a.call("queue.set", queue="work", expires=0.2)
         eventually(lambda: not queue_on(a) and not list(a.state.glob("jobs/*/*.db")), "it to be deleted")
 
 

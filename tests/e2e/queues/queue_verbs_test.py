@@ -112,7 +112,7 @@ class Verbs(HandlersCase):
 
     def test_jobs_are_deleted_only_by_id_or_with_yes(self):
         (a,) = self.with_queue("a")
-        self.do(a, "queue", "create", "q", "--max-jobs", "3", "--max-bytes", "1MiB")
+        self.do(a, "queue", "set", "q", "--max-jobs", "3", "--max-bytes", "1MiB")
         self.assertEqual((queue_of(a)["max_bytes"], queue_of(a)["topics"]), (1 << 20, ["jobs/*"]))
         first, second = (self.publish(a, text)["message"] for text in "12")
         self.publish(a, "3", "--delay", "1h")
@@ -134,7 +134,7 @@ class Verbs(HandlersCase):
         self.do(a, "queue", "create", "q", "jobs/*", "--holder", "a")
         await_holders(a)
         sent = self.publish(a, "1")["message"]
-        self.do(a, "queue", "create", "q", "--auto-holders")
+        self.do(a, "queue", "set", "q", "--auto-holders")
         self.assertIn("This host may go", self.do(a, "queue", "retire"))
         self.assertIn("retired", self.do(a, "queues"))
         a.stop(signal.SIGKILL)
@@ -150,8 +150,8 @@ class Verbs(HandlersCase):
         eventually(lambda: b.members()["a"]["state"] == "left", "a to leave")
         self.assertRegex(self.do(b, "forget", "a"), r"warning: .*\bq\b")
 
-    def test_a_handler_creates_its_queue_and_says_why_a_job_has_failed(self):
-        (a,) = self.network_of("a")
+    def test_a_handler_says_why_a_job_has_failed(self):
+        (a,) = self.with_queue("a")
         service = self.handlers_at(a)
         service.write("work", 'test -e $OUT || { echo not yet; exit 4; }; echo $HEARSAY_QUEUE $(cat) >> $OUT',
                       'queue = "q"', topic="jobs/*")

@@ -165,7 +165,7 @@ class OneHost(JobsCase):
         head = worker.starts[0].head
         self.assertEqual((head["queue"], head["attempt"], head["repeat"]), ("work", 1, False))
         self.stop_when_confirmed(worker)
-        a.call("queue.create", queue="work", max_jobs=10)
+        a.call("queue.set", queue="work", max_jobs=10)
         publish(a, range(10))
         self.assertRaisesRegex(Refused, "queue_full", publish, a, [10])
         self.assert_done([self.worker(a)], range(10))

@@ -70,6 +70,7 @@ void queue(const char* path) {
     } catch (const hearsay::client::Error& error) {
         std::cout << error.name() << '\n';
     }
+    worker.request(R"({"op":"queue.create","queue":"mail","topics":["mail"]})");
     worker.join_queue("mail", {"mail"}, {1, 0, 1, 0});
     hearsay_job_options options{};
     options.job_id = "order-17";

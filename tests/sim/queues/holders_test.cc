@@ -80,7 +80,7 @@ TEST_CASE("a host before 0.6.0 is neither chosen nor named as a holder", "[sim][
     network.run_for(10s);
     CHECK(hosts.holders(0).size() == 2);
     order.holders = {network.snapshot(2).self};
-    CHECK(hosts.queues(0).create(order));
+    CHECK(hosts.queues(0).set(order));
 
     run_as("hearsay 0.6.0");
     CHECK(hosts.holders(0).size() == 3);

@@ -1,4 +1,4 @@
-// New hosts whose workers start before their network, and so create a queue that exists already.
+// New hosts whose programs start before their network, and so create a queue that exists already.
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/queues/queue_hosts.h"
@@ -22,6 +22,7 @@ TEST_CASE("hosts that have created the queue on their own displace no holder", "
         newcomers.push_back(network.add_node(network.running()));
         network.partition({established, newcomers});
     }
+    hosts.create(newcomers.front());
     hosts.add_worker({.host = newcomers.front()});
     REQUIRE(
         network.run_until([&] { return hosts.holders(newcomers.front()).size() == count; }, 2min));

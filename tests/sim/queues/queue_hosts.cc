@@ -73,7 +73,8 @@ void QueueHosts::wake(std::size_t host) {
 // ---- operators ----------------------------------------------------------------------------------
 
 void QueueHosts::create(std::size_t host, const host::QueueOrder& order) {
-    INSIST(!queues(host).create(order));
+    host::DurableQueues& all = queues(host);
+    INSIST(!(all.exists(order.name) ? all.set(order) : all.create(order)));
     network_.settle(host);
 }
 
@@ -237,9 +238,6 @@ void QueueHosts::connect(Worker& worker, Daemon& daemon) {
         worker.connection.reset();
         worker.dead_until = network_.time() + 1s;
         daemon.after(1s, [&daemon] { daemon.wake(); });
-    } else if (messaging.workers().worker_of(*worker.connection)->is_unsaved) {
-        messaging.workers().when_saved(*worker.connection, messaging.queues().confirmations(),
-                                       [](const std::string&) {});
     }
 }
 

@@ -65,6 +65,7 @@ public:
     host::DurableQueues& queues(std::size_t host) {
         return hosts_[host].daemon->messaging().queues();
     }
+    // Changes the queue if this host knows it already.
     void create(std::size_t host, const host::QueueOrder& order = {kQueue, {"jobs/*"}});
     api::Queue describe(std::size_t host);
     // Lets time pass until the answer comes.

@@ -35,7 +35,12 @@ public:
         for (const std::size_t host : network_.running())
             hosts_.disk(host).sync_time = random_.between(100us, one_in(4) ? 80ms : 5ms);
         if (one_in(2)) hosts_.create(any_host());
-        for (std::uint64_t left = 1 + random_.below(3); left > 0; --left) add_worker(any_host());
+        for (std::uint64_t left = 1 + random_.below(3); left > 0; --left) {
+            // Programs declare their queue as they start, here on several hosts at once.
+            const std::size_t host = any_host();
+            add_worker(host);
+            hosts_.create(host);
+        }
         network_.run_for(2s);
         for (std::size_t turn = 0; turn < (episodes_[0] == &QueueStory::only_work ? 1 : 4);
              ++turn) {

@@ -1,0 +1,96 @@
+#include "daemon/messaging/queues/redeclaration.h"
+
+#include <algorithm>
+
+#include "config/text/duration.h"
+#include "config/text/escape.h"
+#include "config/text/glob.h"
+#include "daemon/messaging/hosts/labels.h"
+
+namespace hearsay::host {
+namespace {
+
+// The transport for kombu (client/python/hearsay/kombu.py) gives its queue QUEUE the name
+// PREFIX.QUEUE, or QUEUE for the prefix "kombu", and first binds it to PREFIX//QUEUE. Returns
+// "PREFIX/" if `pattern` is that first binding of the queue `name`.
+std::optional<std::string> kombu_prefix(const std::string& name, const std::string& pattern) {
+    const std::size_t end = pattern.rfind("//");
+    if (end == std::string::npos) return std::nullopt;
+    const std::string prefix = pattern.substr(0, end + 1);
+    std::string expected = prefix == "kombu/" ? "" : prefix;
+    std::ranges::replace(expected, '/', '.');
+    return name == expected + pattern.substr(end + 2) ? std::optional(prefix) : std::nullopt;
+}
+
+// Whether the queue is one of kombu, and the order has only topics of its own application.
+bool is_kombu_declaration(const QueueOrder& order, api::Texts patterns) {
+    patterns.insert(patterns.end(), order.topics.begin(), order.topics.end());
+    return std::ranges::any_of(patterns, [&](const std::string& pattern) {
+        const auto prefix = kombu_prefix(order.name, pattern);
+        return prefix && std::ranges::all_of(order.topics, [&](const std::string& one) {
+                   return one.starts_with(*prefix);
+               });
+    });
+}
+
+// A queue may have more patterns than the order. It has not stored one that another covers.
+bool has_patterns(const api::Texts& present, const api::Texts& given) {
+    return std::ranges::all_of(given, [&](const std::string& wanted) {
+        return std::ranges::any_of(given, [&](const std::string& one) {
+            return std::ranges::count(present, one) > 0 && config::glob_covers(one, wanted);
+        });
+    });
+}
+
+// The options of `queue set` that turn one record into the other, each after a space.
+std::string changed_options(const api::QueueRecord& before, const api::QueueRecord& after) {
+    std::string options;
+    const auto add = [&](auto setting, const char* option, const std::string& value) {
+        if (before.*setting != after.*setting) options.append(option).append(value);
+    };
+    using Of = api::QueueRecord;
+    add(&Of::max_jobs, " --max-jobs ", std::to_string(after.max_jobs));
+    add(&Of::max_bytes, " --max-bytes ", config::format_size(after.max_bytes));
+    add(&Of::max_running, " --max-running ", std::to_string(after.max_running));
+    add(&Of::max_rate, " --max-rate ", config::format_job_rate(after.max_rate.per_day));
+    add(&Of::is_keyed, " --keyed", "");
+    add(&Of::expires, " --expires ",
+        after.expires == Duration{} ? "never" : config::format_duration(after.expires));
+    if (!after.is_named)
+        add(&Of::choice, " --auto-holders", "");
+    else
+        for (const std::string& holder : after.holders) add(&Of::choice, " --holder ", holder);
+    return options;
+}
+
+}  // namespace
+
+std::string queue_command(std::string_view verb, const std::string& name,
+                          const api::Texts& patterns) {
+    std::string command = "hearsay queue " + std::string(verb) + ' ' + name;
+    for (const std::string& pattern : patterns)
+        command.append(" ").append(config::shell_word(pattern));
+    return command;
+}
+
+std::optional<ApiError> refuse_redeclaration(const QueueOrder& order,
+                                             const api::QueueRecord& before,
+                                             const api::QueueRecord& after) {
+    const api::Texts present = patterns_of(before);
+    const bool is_kombu = is_kombu_declaration(order, present);
+    api::QueueRecord allowed = before;
+    // An application may get its `x-expires` later than its queue.
+    if (is_kombu && order.may_change_settings) allowed.expires = after.expires;
+    const std::string options = changed_options(allowed, after);
+    api::Texts patterns;
+    if (!is_kombu && !has_patterns(present, order.topics))
+        patterns = after.topics == before.topics ? order.topics : patterns_of(after);
+    if (patterns.empty() && options.empty()) return std::nullopt;
+    return ApiError{"queue_exists",
+                    "the queue " + order.name + " exists with other " +
+                        (patterns.empty() ? "settings" : "topics (" + some_of(present) + ")") +
+                        ", so nothing was changed. To change it, run `" +
+                        queue_command("set", order.name, patterns) + options + "`"};
+}
+
+}  // namespace hearsay::host
