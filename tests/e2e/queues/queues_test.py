@@ -202,6 +202,7 @@ class OneHost(JobsCase):
     def test_a_job_that_its_only_worker_loses_comes_again(self):
         a, = self.network_of("a")
         with a.api() as worker:
+            worker.call("queue.create", queue="work", topics=["jobs/*"])
             worker.call("subscribe", topics=["jobs/*"], queue="work", timeout=0.2, attempts=2)
             publish(a, [1])
             self.assertEqual([worker.next_event("message")[0]["attempt"] for _ in range(2)], [1, 2])
