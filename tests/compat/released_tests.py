@@ -1,8 +1,8 @@
-"""The end-to-end, cluster and library tests of a release, set up to run unchanged against this build.
+"""The end-to-end, cluster and library tests of a release, set up to run against this build.
 
 The release's own CMake files say which tests there are. They run in a copy of the release in which all that is shipped
 from the source tree, such as the Python module, is this tree's. The library tests run with the release's libraries, and
-again with this tree's: @new-library at this daemon, @old-daemon at its own.
+again with this tree's: @new-library at this daemon, @old-daemon at its own. Only upgrade_steps.patch changes the tests.
 """
 import ast
 import dataclasses
@@ -15,6 +15,7 @@ from release import ROOT, Build, run, unpack
 from run import known_tests
 
 SUITES = ("e2e", "cluster", "libraries")
+UPGRADE_STEPS = pathlib.Path(__file__).with_name("upgrade_steps.patch")
 SHIPPED = ("client", "config", "packaging", "package.json", "pyproject.toml")
 CACHES = ("go-cache", "resolved")  # tests look for these in their tree's build/
 
@@ -25,6 +26,7 @@ def copy_of(old: Build, folder: pathlib.Path) -> pathlib.Path:
     (folder / "build").mkdir(parents=True)
     unpack(old.commit, folder)
     run("git", "init", cwd=folder)  # tests of `go get` and npm ask git for the files
+    run("git", "apply", "--unidiff-zero", "--allow-empty", UPGRADE_STEPS.resolve(), cwd=folder)
     objects = run("git", "rev-parse", "--path-format=absolute", "--git-path", "objects")
     (folder / ".git/objects/info/alternates").write_text(objects)  # others read the history
     (ROOT / "build/go-cache").mkdir(parents=True, exist_ok=True)
