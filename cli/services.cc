@@ -24,8 +24,8 @@ namespace hearsay::client {
 namespace {
 
 constexpr const char* kNoLock =
-    "This is not a lock: in a partition each side runs the command. Never use it for payments "
-    "or shared disks.";
+    "This is not a lock: in a partition both sides may run the command. Never use it for "
+    "payments or shared disks.";
 
 struct ListingOptions {
     bool is_json = false;

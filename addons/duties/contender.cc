@@ -51,6 +51,14 @@ bool Contender::lets_others_go_first() const {
            moment_now() - began_ < kHeadStart;
 }
 
+// That may be a partition of which this host has seen only a part. A roll call shows the rest.
+bool Contender::has_just_lost_several() const {
+    return std::ranges::count_if(lookout_.state().hosts(), [](const auto& member) {
+               return is_lost(member.second) &&
+                      moment_now() - member.second.since < api::kLostTogetherWithin;
+           }) > 1;
+}
+
 // A holder that took the duty in a minority is an ordinary one once it has heard from more hosts,
 // and none of them holds it.
 void Contender::raise_term() {
@@ -72,6 +80,9 @@ void Contender::advance() {
     own_.preference = is_backing_off_ && own_.term == 0 ? 0 : preference();
     all_ = standings_in(lookout_.state(), duty_.key());
     const auto here = std::ranges::find(all_, own_.host, &Standing::host);
+    std::erase_if(candidates_,
+                  [&](const std::string& id) { return !lookout_.state().hosts().contains(id); });
+    for (const Standing& each : all_) candidates_.insert(each.host);
     raise_term();
     const bool may_stand = here == all_.end() ? lookout_.is_steady() && !lets_others_go_first()
                                               : here->run == own_.run;
@@ -97,7 +108,7 @@ void Contender::advance() {
         own_.urgency = 0;
     } else if (!turn_at_ || place != place_) {
         turn_at_ = now + kSettle + place * kPatience * std::min(urgency, kPatienceTimesMax);
-        is_heir_ = is_heir_ && place == 0;
+        is_heir_ = is_heir_ && place == 0 && !has_just_lost_several();
     } else if (place > 0 && now >= *turn_at_) {
         own_.urgency = urgency;
     }
@@ -113,11 +124,24 @@ bool Contender::is_its_turn() {
     return turn_at_ && place_ == 0 && (is_heir_ || lookout_.has_heard_all_since(*turn_at_));
 }
 
+// A program that has seen the duty held knows the other candidates, and goes on if none is lost.
+bool Contender::waits_for_majority() const {
+    const NetworkState& picture = lookout_.state();
+    const auto is_lost_candidate = [&](const std::string& id) { return is_lost(picture.host(id)); };
+    return duty_.among == 0 &&
+           (highest_term_ == 0 || std::ranges::any_of(candidates_, is_lost_candidate)) &&
+           is_cut_off(picture, wall_ms());
+}
+
 std::string Contender::obstacle() const {
     if (!lookout_.is_answering()) return lookout_.trouble().what();
     const NetworkState& picture = lookout_.state();
     if (!picture.allows(own_.host, duty_.key()))
         return "an ACL restricts " + duty_.key() + " to other roles: `hearsay network rules`";
+    if (waits_for_majority())
+        return "this host is cut off from most of the network, and leaves the duty to the others "
+               "for five minutes; if they are down, `hearsay queue resume` of any queue ends the "
+               "wait, and so does `hearsay forget` of those hosts";
     // Not those that are suspected: a host that is cut off must let go when the others give it up.
     std::size_t seen = 1;
     for (const Standing& each : all_)

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <set>
+
 #include "addons/duties/duty.h"
 #include "platform/daemon_watcher.h"
 
@@ -29,6 +31,8 @@ public:
     bool is_its_turn();
     // Why it may not do the duty, whoever else does; empty: it may.
     std::string obstacle() const;
+    // Whether that obstacle is an outage which has left this host in a minority. It ends by itself.
+    bool waits_for_majority() const;
     // Whether this host is draining, and enough others stand that are not.
     bool gives_way() const;
     // What the daemon or the keeper's rules refuse it; empty: nothing.
@@ -44,6 +48,7 @@ public:
 private:
     std::int64_t preference() const;
     bool lets_others_go_first() const;
+    bool has_just_lost_several() const;
     void raise_term();
     void warn_of_ambiguous_words();
 
@@ -53,6 +58,7 @@ private:
     std::vector<Standing> all_;
     std::int64_t highest_term_ = 0;
     std::string last_holder_;
+    std::set<std::string> candidates_;      // the members that it has seen standing
     std::optional<Moment> standing_since_;  // without a break, in a steady picture
     std::optional<Moment> turn_at_;
     Moment began_ = moment_now();

@@ -83,9 +83,7 @@ std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, st
                       const std::string& last_holder) {
     const Host& holder = picture.host(last_holder);
     // Its value may be withdrawn before the list of members says that it has failed.
-    const bool is_holder_lost =
-        picture.hosts().contains(last_holder) &&
-        (holder.state == HostState::failed || holder.state == HostState::suspect);
+    const bool is_holder_lost = is_lost(holder);
     const auto was_offline_before = [&](const Host& host) {
         return is_holder_lost && host.state == HostState::failed &&
                holder.since - host.since > kPartitionSpread;
@@ -99,6 +97,25 @@ std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, st
     }
     if (reached == 1 || reached <= missing) return reached;
     return std::max({highest_seen + 1, now_ms, kMinorityTermMax});
+}
+
+bool is_lost(const Host& host) {
+    return host.state == HostState::failed || host.state == HostState::suspect;
+}
+
+bool is_cut_off(const NetworkState& picture, std::int64_t now_ms) {
+    const Moment now = moment_now();
+    api::Census census;
+    for (const auto& [id, host] : picture.hosts()) {
+        if (host.state == HostState::alive)
+            ++census.alive;
+        else
+            (is_lost(host) ? census.lost : census.left).emplace_back(now - host.since);
+    }
+    const auto age = api::time_since_cut_off(std::move(census));
+    const std::int64_t resumed_ms =
+        number_at(picture.said_by(picture.self(), api::resumed_key()), "at");
+    return age && *age < api::kCutOffWait && resumed_ms < now_ms - *age / 1ms;
 }
 
 std::vector<Standing> standings_in(const NetworkState& picture, const std::string& key) {

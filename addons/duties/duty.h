@@ -3,6 +3,7 @@
 #include <cstdint>
 #include <optional>
 
+#include "api/cut_off.h"
 #include "api/names.h"
 #include "platform/clock.h"
 #include "platform/network_state.h"
@@ -29,7 +30,9 @@ struct Duty {
     std::string running_key() const { return key() + std::string(kRunningSuffix); }
     std::string tries_key() const { return key() + "/tries"; }
     // For a DaemonWatcher.
-    std::vector<std::string> keys() const { return {key(), ran_key(), running_key(), tries_key()}; }
+    std::vector<std::string> keys() const {
+        return {key(), ran_key(), running_key(), tries_key(), api::resumed_key()};
+    }
 };
 
 // One program that would do a duty.
@@ -70,6 +73,12 @@ inline constexpr std::int64_t kMinorityTermMax = 1'000'000;
 // Hosts that failed well before `last_holder` did are not with it, and count for neither side.
 std::int64_t term_for(const NetworkState& picture, std::int64_t highest_seen, std::int64_t now_ms,
                       const std::string& last_holder);
+
+// Whether this host has lost touch with that one, which has not stopped cleanly. A suspect counts,
+// or the heir of a lost holder would start before the other hosts of that side have failed too.
+bool is_lost(const Host& host);
+// Whether this host was cut off less than api::kCutOffWait ago, and no queue was resumed since.
+bool is_cut_off(const NetworkState& picture, std::int64_t now_ms);
 
 // Those that the keeper's rules allow, the next to take it first.
 std::vector<Standing> standings_in(const NetworkState& picture, const std::string& key);

@@ -134,7 +134,13 @@ private:
         if (why.empty()) why = lookout_.refusal(ran_key_);
         // A daemon that stops refuses too, for a moment.
         const Span patience = why.empty() ? kObstaclePatience : DaemonWatcher::kStall;
-        if (why.empty()) why = contender_.obstacle();
+        if (why.empty() && contender_.waits_for_majority()) {
+            // Only this host may have the command, so the run is put off and not skipped.
+            if (!std::exchange(has_told_of_wait_, true))
+                os::log_warning("hearsay: " + duty_.name + ": waiting: " + contender_.obstacle());
+        } else if (why.empty()) {
+            why = contender_.obstacle();
+        }
         if (why.empty() || lookout_.stall() > Span{}) unhindered_at_ = moment_now();
         if (moment_now() - unhindered_at_ < patience) return;
         if (!lookout_.is_answering()) throw lookout_.trouble();
@@ -157,6 +163,7 @@ private:
     Contender contender_;
     std::set<std::string> met_;  // tokens of those that stood together with this one
     Moment unhindered_at_ = moment_now();
+    bool has_told_of_wait_ = false;
 };
 
 }  // namespace

@@ -31,6 +31,42 @@ void say(NetworkState& network, const char* host, const char* key, const std::st
         api::read_leniently<api::Value>(fields.flag("while_connected", is_held).object()));
 }
 
+TEST_CASE("a host is cut off when it suddenly has fewer than half of the hosts") {
+    using api::time_since_cut_off;
+    CHECK(time_since_cut_off({1, {3s, 2s}}) == 2s);
+    CHECK(time_since_cut_off({2, {1h, 3s, 2s, 12s}}) == 2s);
+    CHECK_FALSE(time_since_cut_off({1, {2s}}));
+    CHECK_FALSE(time_since_cut_off({2, {2s, 2s}}));
+    CHECK_FALSE(time_since_cut_off({1, {2s, 13s}}));
+    CHECK_FALSE(time_since_cut_off({1, {2s}, {2s, 3s}}));
+    // Three of five hosts stayed, and two of those have gone since.
+    CHECK_FALSE(time_since_cut_off({1, {60s, 60s, 30s}, {2s}}));
+}
+
+TEST_CASE("a cut-off host leaves its duties alone for five minutes, or until a resume") {
+    const auto network_after = [](Span age) {
+        api::Members reply;
+        for (const char* const id : {"a", "b", "c"}) {
+            api::Member& member = reply.members.emplace_back();
+            member.id = id;
+            member.is_self = member.id == "a";
+            member.state = member.is_self ? HostState::alive : HostState::failed;
+            member.age = age;
+        }
+        NetworkState network;
+        network.take_members(reply);
+        return network;
+    };
+    CHECK(is_cut_off(network_after(4min), kNowMs));
+    CHECK_FALSE(is_cut_off(network_after(5min), kNowMs));
+    for (const std::int64_t ago_ms : {10'000, 120'000}) {
+        NetworkState network = network_after(1min);
+        say(network, "a", "duty/all/resumed", Fields().number("at", kNowMs - ago_ms).object(),
+            false);
+        CHECK(is_cut_off(network, kNowMs) == (ago_ms > 60'000));
+    }
+}
+
 std::string order_of(const std::vector<Standing>& standings) {
     NetworkState network = network_of({"alive", "alive"});
     for (const Standing& each : standings)
