@@ -39,15 +39,13 @@ bool LocalMember::follow(const Rosters& rosters, Others others, Now now) {
             active_at_.reset();
     }
     group_.set_members(self_, is_active_ ? members_ : std::vector<GroupMember>(), now);
-    if (is_listed && group_.cut_off().since() && !knows_lost_host(rosters)) group_.cut_off().end();
+    const auto is_known = [&](const crypto::NodeId& host) {
+        return knows_host(node_, rosters, host);
+    };
+    // The jobs of a queue group would expire during the wait.
+    if (is_listed && name_.is_queue)
+        group_.cut_off().follow(rosters.snapshot, members_, is_known, now);
     return is_listed;
-}
-
-// An operator who forgets the hosts says that they will not work on the backlog.
-bool LocalMember::knows_lost_host(const Rosters& rosters) const {
-    return std::ranges::any_of(group_.cut_off().lost(), [&](const auto& lost) {
-        return knows_host(node_, rosters, lost.first);
-    });
 }
 
 void LocalMember::count_held(std::vector<api::GroupHost>& hosts) const {

@@ -68,7 +68,6 @@ private:
         bool is_farewell = false;
     };
 
-    bool knows_lost_host(const Rosters& rosters) const;
     void handle_value_of(const crypto::NodeId& host, Now now);
     bool send(const std::vector<crypto::NodeId>& to, ByteView update);
 

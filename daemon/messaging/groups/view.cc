@@ -179,10 +179,13 @@ bool GroupView::has_healthy_workers() const {
     });
 }
 
-std::vector<MemberId> GroupView::witnesses() const {
+std::vector<MemberId> GroupView::witnesses(std::size_t count) const {
     std::vector<MemberId> found;
-    for (const GroupMember& member : members_)
-        if (found.size() < 2 && peers_.at(member.id).answers_echoes) found.push_back(member.id);
+    for (const GroupMember& member : members_) {
+        const Peer& peer = peers_.at(member.id);
+        if (found.size() < count && peer.answers_echoes && !peer.has_said_farewell)
+            found.push_back(member.id);
+    }
     return found;
 }
 

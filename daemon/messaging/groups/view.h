@@ -70,8 +70,8 @@ public:
     bool misses_since(std::uint64_t host, Instant since) const;
     // Whether another host has a worker that is not suspect.
     bool has_healthy_workers() const;
-    // Up to two other members that answer a request for an echo.
-    std::vector<MemberId> witnesses() const;
+    // Up to `count` other members that answer a request for an echo.
+    std::vector<MemberId> witnesses(std::size_t count) const;
     // The newest stamp of a host that has gone without a farewell; 0 if there is none.
     std::uint64_t newest_failed_stamp() const;
     std::vector<crypto::NodeId> other_hosts() const;

@@ -16,6 +16,7 @@ def group_on(host):
 
 class InGroup(JobsCase):
     place = {"group": "work"}
+    without_cut_off_wait = {}
     listed = staticmethod(group_on)
 
     def await_workers(self, hosts, count):
@@ -37,7 +38,8 @@ class InGroup(JobsCase):
         a, b, c = self.network_of("a", "b", "c")
         may_work, is_cut = threading.Event(), threading.Event()
         healthy = [self.worker(host, lambda _: may_work.wait(), limit=1, **self.place) for host in (a, b)]
-        cut_off = self.worker(c, lambda number: (is_cut.wait(), fail(number)), attempts=2, **self.place)
+        cut_off = self.worker(c, lambda number: (is_cut.wait(), fail(number)), attempts=2, **self.place,
+                              **self.without_cut_off_wait)
         self.await_workers([a, b, c], 3)
         publish(a, range(100))
         eventually(lambda: cut_off.starts, "c to work")
@@ -173,6 +175,7 @@ class InGroup(JobsCase):
 
 class InQueue(InGroup):
     place = {}
+    without_cut_off_wait = {"cut_off_wait": 0}
     listed = staticmethod(queue_on)
 
     def test_a_retry_during_an_outage_gives_all_attempts_back(self):

@@ -14,7 +14,7 @@ public:
         std::uint64_t runs_at_once = UINT64_MAX;  // the rest of its limit is prefetched
         std::optional<std::uint64_t> attempts{};
         Duration grace{};
-        Duration cut_off_wait{};
+        std::optional<Duration> cut_off_wait{};
         Duration reconnects_after = std::chrono::milliseconds(200);
         std::optional<Duration> blocks_for{};  // its timeout, if it has no thread
         bool is_broken = false;

@@ -197,7 +197,7 @@ TEST_CASE("a host that is cut off leaves the backlog alone, and does its own job
     scene.cut_off(host);
     scene.network.run_for(10s);
     scene.workers.publish(host, 1ms);
-    scene.network.run_for(10s);
+    scene.network.run_for(9s);
     CHECK(scene.hosts.jobs.back().confirmed);
     CHECK(workers[host]->starts <= before + 2);  // one grant may have been under way
     CHECK(workers[(host + 1) % 3]->starts > before + 20);

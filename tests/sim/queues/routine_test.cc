@@ -129,7 +129,7 @@ private:
                       .limit = one_in(3) ? 1U : 8U,
                       .runs_at_once = one_in(2) ? 2U : 8U,
                       .grace = one_in(4) ? 40s : 0s,
-                      .cut_off_wait = one_in(4) ? 5min : 0min,
+                      .cut_off_wait = one_in(4) ? std::optional<Duration>(0s) : std::nullopt,
                       .reconnects_after = random_.between(1ms, 1s)});
     }
     void publish_some() {
