@@ -9,7 +9,7 @@ namespace {
 // Both look at every entry of a table.
 constexpr Duration kSweepPause = std::chrono::milliseconds(500);
 constexpr Duration kForgetPause = std::chrono::seconds(10);
-// A wrong clock may prolong a parking or a group's delay by this much before a host steps in.
+// A wrong clock may prolong a parking or a delay by this much before a host steps in.
 constexpr std::uint64_t kDelaySkewMs = 1000;
 // The wall clock may be set meanwhile, so a timer is never far ahead.
 constexpr std::uint64_t kTimerAheadMsMax = 10'000;
@@ -266,13 +266,14 @@ void JobTable::hand_back(Job& job, Return why, Now now, Duration delay) {
     state.has_timed_out |= why == Return::timed_out;
     if (why == Return::crashed && state.crashes < 2) ++state.crashes;
     decide(job, state, now);
-    limit_delay(job, now.wall, now);
+    // A queue's table is to forget its delayed jobs, of which there may be millions.
+    if (!is_durable_) limit_delay(job, now.wall, now);
 }
 
-// The clock that gave `began` and `due_ms` may be ahead, and a group's job can expire while the
-// others wait for that time. The difference of the two is right in any case.
+// The clock that gave `began` and `due_ms` may be ahead of this host's, which would hold the job up
+// as its coordinator or its holder. The difference of the two is right in any case.
 void JobTable::limit_delay(Job& job, WallTime began, Now now) {
-    if (is_durable_ || job.state.due_ms == 0) return;
+    if (job.state.due_ms == 0 || job.state.is_parked()) return;
     const std::uint64_t delay_ms = job.state.due_ms - std::min(job.state.due_ms, began.ms);
     if (delay_ms > UINT32_MAX) return;  // longer than any message lives
     clear_due_by(job);
@@ -454,7 +455,7 @@ void JobTable::handle_timeout(Now now) {
         forget_if(now, [&](const Job& job) {
             if (must_revise && (job.state.is_provisional || job.state.taken_from != 0))
                 return false;
-            return !job.is_running() && !job.message.is_readable() &&
+            return !job.is_running() && !job.message.is_readable() && !job.due_by &&
                    now.monotonic - job.changed_at >= kStateKeptFor;
         });
 }
