@@ -37,29 +37,40 @@ private:
 };
 
 // Names each queue that has too few copies, with the holders that lack jobs. Empty: none has.
-std::string missing_copies(const std::vector<api::Queue>& queues) {
+// A busy holder always lacks the newest jobs, so only those from before the wait count.
+std::string missing_copies(const std::vector<api::Queue>& queues, Clock::duration waited) {
     std::string text;
     for (const api::Queue& queue : queues) {
-        if (queue.copies >= queue.copies_wanted) continue;
+        std::string holders;
+        std::uint64_t current = 0;
+        for (const api::QueueHolder& holder : queue.holders) {
+            if (holder.state == "ok" && holder.lag <= waited) {
+                ++current;
+                continue;
+            }
+            holders += ", " + holder.label + " is ";
+            holders += holder.state == "ok" ? "filling" : holder.state;
+            if (!holder.problem.empty()) holders += " (" + holder.problem + ")";
+        }
+        const std::uint64_t copies = std::min(queue.copies, current);
+        if (copies >= queue.copies_wanted) continue;
         text += (text.empty() ? "the queue " : "; the queue ") + queue.name + " has " +
-                std::to_string(queue.copies) + " of " + std::to_string(queue.copies_wanted) +
-                " copies";
-        for (const api::QueueHolder& holder : queue.holders)
-            if (holder.state != "ok")
-                text += ", " + holder.label + " is " + holder.state +
-                        (holder.problem.empty() ? "" : " (" + holder.problem + ")");
+                std::to_string(copies) + " of " + std::to_string(queue.copies_wanted) + " copies";
+        text += holders;
     }
     return printable(text);
 }
 
 // Why the wait would fail if it ended now; empty: it is over.
-std::string unmet_condition(const api::Status& status, const WaitOptions& options) {
+std::string unmet_condition(const api::Status& status, const WaitOptions& options,
+                            Clock::duration waited) {
     if (status.members.alive < static_cast<std::uint64_t>(options.members))
         return "only " + std::to_string(status.members.alive) + " of " +
                std::to_string(options.members) + " members are alive";
     if (!options.is_synced) return "";
     if (!status.network) return "this host is in no network";
-    if (status.is_synced()) return options.needs_copies ? missing_copies(status.queues) : "";
+    if (status.is_synced())
+        return options.needs_copies ? missing_copies(status.queues, waited) : "";
     return std::string("this host has not caught up with the others: it is ") +
            name_of(status.sync.state);
 }
@@ -72,11 +83,12 @@ std::string wait_in(const Globals& globals, const WaitOptions& options, Clock::t
         visit.ask("events", {{"sync", true}});
     else
         visit.use([](Client& client) { client.events(); });
-    while (true) {
+    for (const Clock::time_point began = Clock::now();;) {
+        const Clock::duration waited = Clock::now() - began;
         const auto status = visit.ask<api::Status>();
         // A script that has restarted the daemon means the next one.
         if (status.is_stopping) throw Stop{kExitNotRunning, "hearsayd is stopping"};
-        std::string unmet = unmet_condition(status, options);
+        std::string unmet = unmet_condition(status, options, waited);
         if (unmet.empty() || Clock::now() >= end) return unmet;
         progress.note(unmet);
         const auto left = std::chrono::ceil<Milliseconds>(end - Clock::now());

@@ -19,7 +19,9 @@ void Completeness::follow(const Rosters& rosters, Instant now) {
         Peer& peer = peers_[holder.id] = is_new ? Peer{holder.epoch} : known.mapped();
         has_changed |= is_new;
         peer.is_able = holder.is_able();
-        peer.is_readable = !(holder.state && (holder.state->is_stalled || holder.state->is_broken));
+        peer.is_readable = !holder.is_unreadable();
+        peer.is_passed_over = holder.is_silent;
+        peer.is_silent |= holder.is_silent && (!peer.has_spoken || peer.echo == round_);
         if (!peer.is_able) peer.owed.reset();
     }
     const auto gone = std::erase_if(refilling_, [&](const auto& entry) {
@@ -68,7 +70,7 @@ void Completeness::serve(bool is_informed, bool is_stopping, Instant now, Alarm&
                    !database_.is_failing() && refills_to_ && refilling_.empty();
     for (auto& [host, peer] : peers_) {
         if (lacks_echo_of(host)) {
-            peer.is_silent = now >= peer.heard_at + kSilenceMax;
+            peer.is_silent |= now >= peer.heard_at + kSilenceMax;
             if (!peer.is_silent) alarm.set(peer.heard_at + kSilenceMax);
             is_complete_ &= peer.is_silent;
         }
@@ -124,8 +126,12 @@ void Completeness::handle_page(const crypto::NodeId& sender, const PageOrder& to
         begin_round(now);
     if (const auto peer = peers_.find(sender); peer != peers_.end()) {
         peer->second.echo = told.echo;
-        peer->second.heard_at = now;
-        peer->second.is_silent = false;
+        peer->second.has_spoken = true;
+        // A holder that hears nothing would never echo a round, however often it sends.
+        if (!peer->second.is_passed_over) {
+            peer->second.heard_at = now;
+            peer->second.is_silent = false;
+        }
     }
     is_complete_ &= !told.is_refilling && !lacks_echo_of(sender);
 }

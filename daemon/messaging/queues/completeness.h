@@ -17,7 +17,8 @@ namespace hearsay::host {
 // Invariant: a complete holder has each settled job that is not done, unless there is a partition.
 class Completeness {
 public:
-    // A living holder that sends nothing for so long is treated as if it were cut off.
+    // A living holder that sends nothing for so long is treated as if it were cut off. One that
+    // acknowledges nothing is treated so sooner, unless it may be in the middle of bringing jobs.
     static constexpr Duration kSilenceMax = std::chrono::seconds(30);
     // An import that has not gone on for so long has been broken off.
     static constexpr Duration kImportPauseMax = std::chrono::seconds(30);
@@ -66,7 +67,9 @@ private:
         PageOrder told{};                     // by the last page to it
         std::uint64_t echo = 0;
         Instant heard_at{};
+        bool has_spoken = false;
         bool is_silent = false;
+        bool is_passed_over = false;  // it acknowledges nothing, so jobs settle without it
         // When it last said that it is complete, it had so many batches, and awaited these.
         std::uint64_t vouched = 0;
         std::vector<crypto::NodeId> awaited{};

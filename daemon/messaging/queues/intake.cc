@@ -39,7 +39,7 @@ void OwnJobs::add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_ad
     const std::size_t size = bytes->size();
     batch.bytes = Bytes();
     waiting_.push_back({batch.head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored),
-                        batch.has_lines()});
+                        batch.has_lines(), size});
     for (const Holders::Holder& holder : holders_.all)
         if (is_addressed && !waiting_.back().has_lines && holder.is_other())
             send_(holder.id, SyncPage{.batches = {with_bytes(batch, *bytes)}});
@@ -80,11 +80,21 @@ void OwnJobs::note_stored(const crypto::NodeId& holder, const StoredBatches& sto
         const auto waiting =
             std::ranges::find_if(waiting_, [&](const Waiting& one) { return one.head.is(head); });
         if (waiting == waiting_.end()) continue;
-        waiting->holders.insert(holder);
+        has_progress_ |= waiting->holders.insert(holder).second;
         for (const JobId& id : stored.duplicates)
             if (id.uid == waiting->uid) waiting->duplicates_there.push_back(id);
         if (!holders_.has_self) count(*waiting);
     }
+}
+
+// The batches of a long pipeline take turns on a slow link, so none times out while others arrive.
+Instant OwnJobs::copy_due(const Waiting& waiting) const {
+    return std::max(waiting.since, progress_at_) + Replicator::time_to_acknowledge(waiting.size);
+}
+
+bool OwnJobs::is_copy_slow(Instant now) const {
+    return !waiting_.empty() && waiting_.front().is_here == true &&
+           now >= waiting_.front().since + std::chrono::seconds(1);
 }
 
 // Holders get a keyed job only from this host's database.
@@ -100,14 +110,13 @@ bool OwnJobs::is_settled(const Waiting& waiting) const {
     return waiting.is_here == true && waiting.number <= replicator_.completeness().settled();
 }
 
-// The wait begins anew while earlier batches get settled, so a long pipeline does not time out.
 bool OwnJobs::awaits_settling(Waiting& waiting, Instant now, Alarm& alarm) {
     if (!waiting.has_lines || waiting.is_here != true) return false;
     // No holder is offered a batch whose jobs are done already, so none would name it.
     for (const Holders::Holder& holder : holders_.all)
         if (holder.is_other() && replicator_.last_batch_at(holder.id) >= waiting.number)
             waiting.holders.insert(holder.id);
-    const Instant until = std::max(waiting.since, settled_.second) + kSecondCopyWaitMax;
+    const Instant until = copy_due(waiting);
     if (is_settled(waiting) || now >= until ||
         (holders_.are_known && std::ranges::none_of(holders_.all, &Holders::Holder::is_alive)))
         return false;
@@ -146,8 +155,9 @@ void OwnJobs::drop_twins() {
 }
 
 void OwnJobs::serve(Instant now, Alarm& alarm) {
-    if (const std::uint64_t last = replicator_.completeness().settled(); last != settled_.first)
-        settled_ = {last, now};
+    const std::pair progress(replicator_.completeness().settled(), replicator_.uncopied().first);
+    has_progress_ |= std::exchange(progress_, progress) != progress;
+    if (std::exchange(has_progress_, false)) progress_at_ = now;
     drop_twins();
     while (!waiting_.empty()) {
         Waiting& first = waiting_.front();
@@ -155,7 +165,7 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         const bool stays_here =
             first.is_here.value_or(false) && (holders_.keeps_own_copy() || first.holders.empty());
         const std::uint64_t copies = first.holders.size() + (stays_here ? 1 : 0);
-        const Instant until = first.since + (copies > 0 ? kSecondCopyWaitMax : kFirstCopyWaitMax);
+        const Instant until = copies > 0 ? copy_due(first) : first.since + kFirstCopyWaitMax;
         const bool awaits_own = !first.is_here && (copies == 0 || !is_disk_stalled);
         if (copies < 2 && now < until && (awaits_own || awaits_holder(first)))
             return alarm.set(until);

@@ -21,8 +21,9 @@ struct JobCopies {
 // settled: see Completeness.
 class OwnJobs {
 public:
-    // For a holder that is alive and does not answer. That is longer than it takes to see one fail.
-    static constexpr Duration kSecondCopyWaitMax = std::chrono::seconds(5);
+    // For a holder that is alive and does not answer. A large batch gets more time, and the wait
+    // begins anew whenever another batch is copied.
+    static constexpr Duration kSecondCopyWaitMax = Replicator::kLagMax;
     static constexpr Duration kFirstCopyWaitMax = std::chrono::seconds(30);
 
     using OnStored = std::function<void(const JobCopies&)>;
@@ -36,6 +37,8 @@ public:
     // The patterns have changed, so it may not.
     void forget_expected() { uncounted_jobs_ = uncounted_bytes_ = 0; }
     bool is_idle() const { return uncounted_jobs_ == 0 && waiting_.empty(); }
+    // Whether a publisher has waited so long for a second copy that it may suspect this daemon.
+    bool is_copy_slow(Instant now) const;
     // Those that no count of a holder includes yet.
     std::uint64_t uncounted_jobs() const { return uncounted_jobs_; }
     std::uint64_t uncounted_bytes() const { return uncounted_bytes_; }
@@ -64,6 +67,7 @@ private:
         Instant since;
         OnStored on_stored;
         bool has_lines = false;
+        std::size_t size = 0;
         std::uint64_t number = 0;       // no batch of its transaction has a higher one
         std::optional<bool> is_here{};  // nullopt: it is being written
         std::set<crypto::NodeId> holders{};
@@ -72,6 +76,7 @@ private:
     };
 
     void count(Waiting& waiting);
+    Instant copy_due(const Waiting& waiting) const;
     bool awaits_holder(const Waiting& waiting) const;
     bool is_settled(const Waiting& waiting) const;
     bool awaits_settling(Waiting& waiting, Instant now, Alarm& alarm);
@@ -88,7 +93,10 @@ private:
     std::deque<std::pair<JobId, std::uint64_t>> twins_;
     std::uint64_t uncounted_jobs_ = 0;
     std::uint64_t uncounted_bytes_ = 0;
-    std::pair<std::uint64_t, Instant> settled_{};  // the last such batch, and since when
+    // The last settled batch, and the last that any holder has acknowledged with all before it.
+    std::pair<std::uint64_t, std::uint64_t> progress_{};
+    Instant progress_at_{};  // when either last rose, or a holder stored a waiting batch
+    bool has_progress_ = false;
 };
 
 // A holder takes the jobs from its message store, as the flood brings them. That is the quickest

@@ -1,7 +1,9 @@
 #include "daemon/messaging/queues/local_queue.h"
 
 #include <algorithm>
+#include <cstdlib>
 
+#include "api/cut_off.h"
 #include "base/deadline.h"
 #include "config/text/glob.h"
 #include "daemon/messaging/queues/absent_workers.h"
@@ -68,6 +70,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     const bool may_choose = are_known && (has_stopped_ ? !handover_.is_over() : !is_in_doubt);
     holders_ = choice_.update(record_, rosters, may_choose, handover_.own(), now.monotonic);
     holders_.are_known = are_known;
+    judge_holders();
     has_company_ = others != Others::none || holders_.all.size() > 1;
     database_.set_record(record_.created, record_.deleted);
     if (record_.is_keyed) database_.make_keyed();
@@ -106,6 +109,28 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
             "it again and run `hearsay queue retire`");
     return earliest(earliest(handover_ends, follow_use(rosters, now.monotonic)),
                     choice_.next_deadline(now.monotonic));
+}
+
+// A holder that no message reaches takes itself for complete, so its own word is not enough.
+void LocalQueue::judge_holders() {
+    for (Holders::Holder& holder : holders_.all) {
+        holder.is_silent = replicator_.is_silent(holder);
+        if (!holder.is_silent || !holder.is_able()) continue;
+        api::HolderState state = holder.state.value_or(api::HolderState{{}, true});
+        state.is_failing = true;
+        state.problem = "it acknowledges no jobs; check its clock";
+        holder.state = std::move(state);
+    }
+    for (const Holders::Holder& reporter : holders_.all) {
+        if (!reporter.is_other() || reporter.is_silent || !reporter.state) continue;
+        for (const auto& [name, seconds] : reporter.state->lags) {
+            const auto holder = std::ranges::find(holders_.all, name, &Holders::Holder::name);
+            const std::optional<Duration> lag = std::chrono::seconds(
+                std::min<std::uint64_t>(seconds, Replicator::kLagMax / std::chrono::seconds(1)));
+            if (holder != holders_.all.end())
+                holder->reported_lag = std::max(holder->reported_lag, lag);
+        }
+    }
 }
 
 void LocalQueue::follow_members(const Rosters& rosters, Others others, Now now) {
@@ -233,6 +258,15 @@ void LocalQueue::end_boot(bool is_informed) {
 void LocalQueue::stop_withholding() {
     if (boot_) end_boot(false);
     if (seat_) seat_->member.group().cut_off().end();
+    NodePort& node = services_.node;
+    if (!time_since_cut_off(node.snapshot()) ||
+        !node.allows(node.identity().id, api::resumed_key()))
+        return;
+    const std::uint64_t now_ms = services_.now().wall.ms;
+    node.set_value({.key = api::resumed_key(),
+                    .text = R"({"at":)" + std::to_string(now_ms) + '}',
+                    .until_ms = now_ms + whole_ms(api::kCutOffWait),
+                    .is_of_daemon = true});
 }
 
 // ---- for publishers and operators ---------------------------------------------------------------
@@ -249,10 +283,10 @@ std::optional<crypto::NodeId> LocalQueue::choose_source() const {
         const bool is_failing = holder.is_self ? database_.is_failing() : !holder.is_able();
         const bool is_filling = holder.is_self
                                     ? replicator_.is_filling() && replicator_.has_compared()
-                                    : holder.state && holder.state->is_filling;
-        const bool is_unreadable =
-            holder.is_self ? is_disk_stalled_ || database_.has_failed()
-                           : holder.state && (holder.state->is_stalled || holder.state->is_broken);
+                                    : holder.reported_lag == Replicator::kLagMax ||
+                                          (holder.state && holder.state->is_filling);
+        const bool is_unreadable = holder.is_self ? is_disk_stalled_ || database_.has_failed()
+                                                  : holder.is_silent || holder.is_unreadable();
         // Holders with full disks have stopped at different jobs.
         return std::tuple(is_unreadable, is_failing, is_failing ? ~waiting_at(holder) : 0,
                           is_filling, !holder.is_self,
@@ -310,9 +344,9 @@ std::optional<ApiError> LocalQueue::refuse(std::size_t size, std::uint64_t copie
     }
     const std::size_t others = holders_.count_able_others();
     const bool is_able = !database_.is_failing();
-    // A disk that is only slow may yet take the job.
+    // A disk that is only slow may yet take the job, and so may a holder that is out of reach.
     const auto failing = std::ranges::find_if(holders_.all, [](const Holders::Holder& one) {
-        return one.is_other() && !one.is_able() && !one.state->is_stalled;
+        return one.is_other() && !one.is_able() && !one.state->is_stalled && !one.is_silent;
     });
     if (others == 0 && !is_able)
         return ApiError{"queue_full", "this host cannot store jobs of the " + name_.text() + ": " +
@@ -404,6 +438,9 @@ api::HolderState LocalQueue::own_state(const Running& running) const {
     if (state.counts.delayed + state.counts.failed > 0) state.counts.causes = causes_;
     state.counts.retrying = std::min(retries_.jobs, state.counts.delayed);
     if (state.counts.retrying > 0) state.counts.failed_attempts = retries_.attempts;
+    for (const Holders::Holder& holder : holders_.all)
+        if (const auto lag = replicator_.lag_of(holder))
+            state.lags.emplace_back(holder.name, whole_ms(*lag) / 1000);
     return state;
 }
 
@@ -444,6 +481,7 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
         listed.oldest_age =
             std::chrono::milliseconds(now.ms - std::min(now.ms, listed.counts->oldest_ms));
     listed.only_here = count_only_here();
+    listed.is_copy_slow = own_jobs_.is_copy_slow(services_.now().monotonic);
     listed.problem = disk_problem();
     list_holders(listed, rosters);
     count_copies(listed, rosters);
@@ -456,20 +494,29 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
     return listed;
 }
 
+api::QueueHolder LocalQueue::describe(const Holders::Holder& holder) const {
+    const api::HolderState state =
+        holder.is_self ? own_state({}) : holder.state.value_or(api::HolderState{{}, true});
+    const std::optional<Duration> lag = replicator_.lag_of(holder);
+    const bool is_behind = std::max(lag, holder.reported_lag) == Replicator::kLagMax;
+    const std::string label = services_.names.of(holder.id).label;
+    api::QueueHolder listed{holder.id.is_zero() ? holder.name : crypto::to_text(holder.id),
+                            label.empty() ? holder.name : label,
+                            !holder.is_alive                ? "offline"
+                            : state.is_failing              ? "failing"
+                            : state.is_filling || is_behind ? "filling"
+                                                            : "ok",
+                            state.problem};
+    if (lag) listed.lag = *lag + std::chrono::milliseconds(1);
+    // A report is rounded down to seconds, up to kStatePause old, and takes a moment to be read.
+    if (holder.reported_lag && holder.is_alive)
+        listed.lag = std::max(listed.lag, *holder.reported_lag + 2 * kStatePause);
+    return listed;
+}
+
 void LocalQueue::list_holders(api::Queue& listed, const Rosters& rosters) const {
     listed.has_named_holders = record_.is_named;
-    for (const Holders::Holder& holder : holders_.all) {
-        const api::HolderState state =
-            holder.is_self ? own_state({}) : holder.state.value_or(api::HolderState{{}, true});
-        const std::string label = services_.names.of(holder.id).label;
-        listed.holders.push_back({holder.id.is_zero() ? holder.name : crypto::to_text(holder.id),
-                                  label.empty() ? holder.name : label,
-                                  !holder.is_alive   ? "offline"
-                                  : state.is_failing ? "failing"
-                                  : state.is_filling ? "filling"
-                                                     : "ok",
-                                  state.problem});
-    }
+    for (const Holders::Holder& holder : holders_.all) listed.holders.push_back(describe(holder));
     for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
         if (!host.is_gone() || !is_stranded(record_, host.id)) continue;
         const std::string id = crypto::to_text(host.id);
@@ -483,12 +530,8 @@ void LocalQueue::list_holders(api::Queue& listed, const Rosters& rosters) const 
 void LocalQueue::count_copies(api::Queue& listed, const Rosters& rosters) const {
     listed.copies = static_cast<std::uint64_t>(
         std::ranges::count(listed.holders, "ok", &api::QueueHolder::state));
-    const bool is_copy_stalled =
-        listed.only_here > 0 && uncopied_since_ &&
-        services_.now().monotonic - uncopied_since_->second > kStalledAfter;
     // Holders that call themselves complete do not know of these jobs.
-    if (!record_.stranded.empty() || is_copy_stalled)
-        listed.copies = std::min<std::uint64_t>(listed.copies, 1);
+    if (!record_.stranded.empty()) listed.copies = std::min<std::uint64_t>(listed.copies, 1);
     if (!record_.stranded.empty() && holders_.is_single) listed.copies = 0;
     // Hosts count even if an ACL keeps them from holding the queue.
     const auto hosts =
@@ -537,6 +580,10 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
 
 bool LocalQueue::serve(Alarm& alarm) {
     const Now now = services_.now();
+    // While its clock was far off, this host got no jobs, and the others went on without it.
+    if (std::chrono::milliseconds(std::abs(
+            gossip::clock_step_ms(std::exchange(served_at_, now), now))) > Replicator::kLagMax)
+        replicator_.compare_again();
     watch_disk(now.monotonic, alarm);
     serve_boot(now, alarm);
     // The counts here may lag behind those of the host that has refused the job.
@@ -564,7 +611,9 @@ bool LocalQueue::serve(Alarm& alarm) {
         else
             warn(problem.empty() ? "its database works again" : problem);
     }
-    return has_news;
+    return has_news || std::ranges::any_of(holders_.all, [&](const Holders::Holder& holder) {
+               return holder.is_silent != replicator_.is_silent(holder);
+           });
 }
 
 // When the disks of all holders are full, none is complete, and only work can make room.
@@ -679,10 +728,6 @@ void LocalQueue::tell_state(Instant now, Alarm& alarm) {
 void LocalQueue::survey(Instant now, Alarm& alarm) {
     if (!database_.exists()) return;
     const auto [after, until] = replicator_.uncopied();
-    if (after >= until)
-        uncopied_since_.reset();
-    else if (!uncopied_since_ || uncopied_since_->first != after)
-        uncopied_since_ = {after, now};
     // Alone it has all of them, which needs no counting.
     const std::uint64_t last = holders_.count_able_others() == 0 ? 0 : until;
     const auto inputs = std::tuple(database_.status().revision, after, last);

@@ -45,8 +45,8 @@ public:
     static constexpr Duration kProcessPause = std::chrono::seconds(1);
     // A host that boots waits so long to hear what was done meanwhile. Its network may come late.
     static constexpr Duration kBootWaitMax = std::chrono::seconds(30);
-    // A transaction, or the copying of a job, that takes longer counts as stalled. Publishers have
-    // stopped waiting for it by then.
+    // A transaction that takes longer counts as stalled. Publishers have stopped waiting for it by
+    // then.
     static constexpr Duration kStalledAfter = OwnJobs::kSecondCopyWaitMax;
 
     // This host's part in handing out jobs. Holders have one too, to learn how the jobs end.
@@ -130,12 +130,14 @@ private:
     };
 
     SendToHost sender();
+    void judge_holders();
     void follow_members(const Rosters& rosters, Others others, Now now);
     std::optional<Instant> follow_use(const Rosters& rosters, Instant now);
     std::optional<crypto::NodeId> choose_source() const;
     std::optional<api::HolderState> source_state() const;
     void count_done();
     void list_holders(api::Queue& listed, const Rosters& rosters) const;
+    api::QueueHolder describe(const Holders::Holder& holder) const;
     void count_copies(api::Queue& listed, const Rosters& rosters) const;
     Running count_running() const;
     void note_refused(std::uint64_t size);
@@ -182,6 +184,7 @@ private:
     bool has_stopped_ = false;
     std::optional<Now> boot_;            // while the backlog is withheld
     bool goes_on_alone_ = false;         // the boot has ended, and no other holder has come since
+    Now served_at_ = services_.now();
     std::optional<Instant> granted_at_;  // as far as the last run of the daemon knew
     bool is_disk_stalled_ = false;
     std::multimap<crypto::NodeId, crypto::NodeId> releases_;  // see releases_in()
@@ -204,8 +207,6 @@ private:
     std::uint64_t uncopied_jobs_ = 0;
     std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> surveyed_{};
     std::optional<Instant> survey_from_ = Instant::min();  // nullopt: one is under way
-    // Since when no holder has acknowledged a batch above that number.
-    std::optional<std::pair<std::uint64_t, Instant>> uncopied_since_;
     Running running_;
     Instant running_counted_at_ = Instant::min();
     std::string problem_;  // that the log has

@@ -33,9 +33,13 @@ struct Holders {
         bool is_self = false;
         bool is_alive = false;
         std::optional<api::HolderState> state{};
+        // LocalQueue fills in these two. See Replicator::is_silent() and lag_of().
+        bool is_silent = false;
+        std::optional<Duration> reported_lag{};  // the longest that another holder has told
 
         bool is_other() const { return is_alive && !is_self; }
         bool is_able() const { return is_alive && !(state && state->is_failing); }
+        bool is_unreadable() const { return state && (state->is_stalled || state->is_broken); }
         bool has_all() const { return is_able() && state && !state->is_filling; }
     };
 

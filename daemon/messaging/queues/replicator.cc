@@ -35,6 +35,20 @@ void StoredBatches::add(const JobBatch& batch, JobStore& store) {
     }
 }
 
+Duration Replicator::time_to_acknowledge(std::size_t bytes) {
+    const std::chrono::seconds on_the_way(bytes / gossip::DeliverySnapshot::kRateMin);
+    return std::min<Duration>(kLagMax + on_the_way, kPatienceMax);
+}
+
+void Replicator::Progress::follow(std::uint64_t acknowledged, std::uint64_t last_batch,
+                                  Instant now) {
+    // Each transaction is followed by this call, so any further batches have just been stored.
+    if (std::exchange(has_all, acknowledged >= last_batch)) has_all_until = now;
+    if (acknowledged < marked_batch) return;
+    has_all_until = std::max(has_all_until, std::exchange(marked_at, now));
+    marked_batch = last_batch;
+}
+
 void Replicator::follow(const Rosters& rosters) {
     epoch_ = rosters.snapshot.epoch;
     last_serial_ = std::max(last_serial_, epoch_ << 16 & kNever);
@@ -72,7 +86,7 @@ void Replicator::follow_holders() {
         peer.is_holder = true;
         peer.is_alive = holder.is_alive;
         peer.epoch = holder.epoch;
-        peer.is_unreadable = holder.state && (holder.state->is_stalled || holder.state->is_broken);
+        peer.is_unreadable = holder.is_silent || holder.is_unreadable();
     }
 }
 
@@ -164,6 +178,22 @@ std::pair<std::uint64_t, std::uint64_t> Replicator::uncopied() const {
     return {copied, offered_};
 }
 
+bool Replicator::is_silent(const Holders::Holder& holder) const {
+    const auto peer = peers_.find(holder.id);
+    return holder.is_other() && peer != peers_.end() && peer->second.epoch == holder.epoch &&
+           peer->second.silent_from.value_or(Instant::max()) <= now_().monotonic;
+}
+
+std::optional<Duration> Replicator::lag_of(const Holders::Holder& holder) const {
+    const auto found = peers_.find(holder.id);
+    if (!holder.is_other() || found == peers_.end() ||
+        found->second.batches >= database_.status().last_batch)
+        return std::nullopt;
+    const Progress& progress = found->second.progress;
+    const Instant now = now_().monotonic;
+    return progress.has_all ? Duration{} : now - std::max(progress.has_all_until, now - kLagMax);
+}
+
 std::uint64_t Replicator::acknowledged(std::uint64_t Peer::*cursor) const {
     std::vector<std::uint64_t> all;
     for (const auto& [host, peer] : peers_)
@@ -218,6 +248,9 @@ void Replicator::serve(Alarm& alarm) {
     });
     if (record_.is_keyed)
         completeness_.serve(!is_booting && has_compared(), is_stopping_, now, alarm);
+    for (auto& [host, peer] : peers_)
+        if (database_.is_known())
+            peer.progress.follow(peer.batches, database_.status().last_batch, now);
     if (!database_.exists()) return;
     for (auto& [host, peer] : peers_)
         if (peer.is_alive || !peer.is_holder) serve(host, peer, alarm);
@@ -250,6 +283,7 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
         wake_at(peer.comparing_since + kCompareWaitMax);
     if (peer.is_holder && !holders_.has_self && database_.status().counts.jobs() > 0)
         wake_at(peer.subscribed_until - kSubscribedFor / 2);
+    if (peer.silent_from) wake_at(*peer.silent_from);
     if (peer.sent && now >= peer.sent->at + peer.patience) {
         peer.patience = std::min(2 * peer.patience, kPatienceMax);
         peer.sent.reset();
@@ -305,9 +339,9 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
         // They must not pass an earlier batch, which the holder may lack too.
         if (goes_unasked && page.heads.size() <= kBatchesPerPage)
             brought = {page.heads.begin(), std::ranges::find_if_not(page.heads, goes_unasked)};
-        for (std::size_t size = 0; const BatchHead& head : brought) {
-            auto batch = size < kBytesPerPage ? store.load(head) : std::nullopt;
-            if (batch) size += size_in_page(page.batches.emplace_back(std::move(*batch)));
+        for (const BatchHead& head : brought) {
+            auto batch = sent.bytes < kBytesPerPage ? store.load(head) : std::nullopt;
+            if (batch) sent.bytes += size_in_page(page.batches.emplace_back(std::move(*batch)));
         }
         return std::pair(std::move(page), std::move(sent));
     };
@@ -316,6 +350,9 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
         if (found == peers_.end() || found->second.serial != serial) return;
         if (!result) return void(found->second.serial = 0);
         result->second.at = now_().monotonic;
+        if (!found->second.silent_from)
+            found->second.silent_from =
+                now_().monotonic + time_to_acknowledge(result->second.bytes);
         found->second.sent = std::move(result->second);
         // An import may have begun in the very transaction that has read the page.
         if (record_.is_keyed) result->first.order = completeness_.tell(host);
@@ -328,6 +365,7 @@ void Replicator::note_session(Peer& peer, std::uint64_t session) const {
         before == 0 || before == session)
         return;
     peer.changes = peer.safe_changes = peer.batches = peer.serial = 0;
+    peer.progress = {};
     peer.early.reset();
     peer.wanted.clear();
     peer.sent.reset();
@@ -338,6 +376,10 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     const auto found = peers_.find(sender);
     if (found == peers_.end()) return;
     Peer& peer = found->second;
+    // Any acknowledgement shows that the link works, though the last page may still be on its way.
+    peer.silent_from.reset();
+    if (peer.sent && ack.serial != peer.serial)
+        peer.silent_from = now_().monotonic + time_to_acknowledge(peer.sent->bytes);
     if (ack.serial == 0)
         return peer.is_holder ? on_stored(sender, {ack.heads, ack.duplicates}) : void();
     if (ack.serial != peer.serial) return;

@@ -36,10 +36,17 @@ public:
     static constexpr Duration kCompareWaitMax = std::chrono::seconds(10);
     // A host that is no holder gets changes for so long after it has asked.
     static constexpr Duration kSubscribedFor = std::chrono::seconds(30);
+    // A holder that lacks jobs for so long is no copy, and one that acknowledges nothing is silent.
+    // That is longer than it takes to see a host fail.
+    static constexpr Duration kLagMax = std::chrono::seconds(5);
     static constexpr std::size_t kHeadsPerPage = 1024;
     // Their signatures are checked on the loop, in about 3 ms.
     static constexpr std::size_t kBatchesPerPage = 64;
     static constexpr std::size_t kBytesPerPage = std::size_t{384} << 10;
+
+    // How long a holder may take to acknowledge so many bytes, on the slowest link for which
+    // publishers wait.
+    static Duration time_to_acknowledge(std::size_t bytes);
 
     // `record` and `holders` outlive this, and are kept up to date.
     Replicator(NodePort& node, const ApiClock& now, QueueDatabase& database, const GroupName& queue,
@@ -93,6 +100,11 @@ public:
     std::uint64_t last_batch_at(const crypto::NodeId& host) const {
         return peers_.contains(host) ? peers_.at(host).batches : 0;
     }
+    // Whether that holder lives, and has left this host's pages unanswered for too long.
+    bool is_silent(const Holders::Holder& holder) const;
+    // That holder has acknowledged each batch which is older than the result, unless the result is
+    // kLagMax. nullopt: it has acknowledged all.
+    std::optional<Duration> lag_of(const Holders::Holder& holder) const;
     // Whether each living holder that can write has the changes up to that revision.
     bool has_shared(std::uint64_t revision) const;
     // Whether enough holders have all that this host has.
@@ -121,11 +133,22 @@ private:
         bool has_more = false;
         Instant at{};
         std::optional<Early> early{};
+        std::size_t bytes = 0;  // of its batches
+    };
+    // Up to which time a holder has acknowledged this host's batches. Only the time of one batch is
+    // kept, so the lag that follows from this may be up to twice the true one.
+    struct Progress {
+        Instant has_all_until = Instant::min();
+        bool has_all = false;  // as of the last follow()
+        std::uint64_t marked_batch = 0;
+        Instant marked_at = Instant::min();
+
+        void follow(std::uint64_t acknowledged, std::uint64_t last_batch, Instant now);
     };
     struct Peer {
         bool is_holder = false;
         bool is_alive = false;
-        bool is_unreadable = false;  // its disk, so it will bring nothing
+        bool is_unreadable = false;  // its disk, or it is silent, so it will bring nothing
         std::uint64_t epoch = 0;
         std::uint64_t session = 0;  // 0: not heard yet
         Instant subscribed_until{};
@@ -135,6 +158,8 @@ private:
         std::uint64_t batches = 0;
         std::optional<Early> early{};
         std::uint64_t safe_changes = 0;  // the end of the last Early that was sent again
+        Progress progress{};
+        std::optional<Instant> silent_from{};  // unless it acknowledges something before
         std::vector<BatchHead> wanted{};
         std::uint64_t serial = 0;  // of the page that is being read or is under way; 0: none
         std::optional<Sent> sent{};

@@ -3,6 +3,7 @@ import signal
 import subprocess
 import unittest
 
+from support.bad_days import set_clock
 from support.jobs import JobsCase, fail, publish, queue_on
 from support.waiting import PATIENCE, eventually
 
@@ -41,6 +42,23 @@ class WaitForCopies(JobsCase):
         queue = eventually(lambda: (now := queue_on(b)).get("copies") == 2 and now, "two copies")
         self.assertEqual(queue["counts"]["waiting"], 1000)
         b.command("wait", "--copies", check=True)
+
+    def test_a_holder_whose_clock_keeps_it_from_getting_jobs_is_no_copy(self):
+        a, b, c, d = hosts = self.queue_network("a", "b", "c", "d", holders=["a", "b", "c"])
+        set_clock(c, 0)
+        self.restart(c)
+        self.await_holders(hosts, 3)
+        for host in hosts:
+            host.command("wait", "--copies", check=True)
+        set_clock(c, 600)
+        publish(a, range(200))
+        for host in (a, d, b, c):
+            self.assertEqual(host.command("wait", "--copies", "--timeout", "2s").returncode, 1, host.name)
+        eventually(lambda: "c is failing (it acknowledges no jobs" in
+                   a.command("wait", "--copies", "--timeout", "100ms").stderr, "a to name the holder")
+        set_clock(c, 0)
+        d.command("wait", "--copies", check=True)
+        self.assertEqual(queue_on(c)["counts"]["waiting"], 200)
 
 
 if __name__ == "__main__":
