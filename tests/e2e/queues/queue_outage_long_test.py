@@ -22,7 +22,7 @@ class LongOutage(JobsCase):
         eventually(lambda: queue_on(publisher).get("workers") == 1, "the first worker")
         publish(publisher, [1], lifetime=600)
         eventually(lambda: busy.starts, "a to work")
-        idle = self.worker(publisher, attempts=1)
+        idle = self.worker(publisher, attempts=1, cut_off_wait=0)
         eventually(lambda: queue_on(holder).get("workers") == 2, "the second worker")
         eventually(lambda: any(host["held"] for host in queue_on(publisher)["hosts"]), "c to know of the attempt")
 
