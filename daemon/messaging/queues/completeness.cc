@@ -38,6 +38,13 @@ void Completeness::begin_round(Instant now) {
         if (!peer.is_silent) peer.heard_at = now;
 }
 
+void Completeness::forget_silence() {
+    for (auto& [host, peer] : peers_) {
+        peer.is_silent = peer.is_passed_over = false;
+        peer.has_spoken = true;
+    }
+}
+
 void Completeness::note_import(bool goes_on, Instant now) {
     imports_until_ = goes_on ? now + kImportPauseMax : now;
     refills_to_.reset();

@@ -32,6 +32,8 @@ public:
     // To be called after the holders have been read again.
     void follow(const Rosters& rosters, Instant now);
     void begin_round(Instant now);
+    // Each holder gets all of kSilenceMax for its echo of the next round.
+    void forget_silence();
     // A page of an import is about to be stored, or the last one has been.
     void note_import(bool goes_on, Instant now);
     // A publisher of this host waits until the batches up to this number are settled.

@@ -580,10 +580,9 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
 
 bool LocalQueue::serve(Alarm& alarm) {
     const Now now = services_.now();
-    // While its clock was far off, this host got no jobs, and the others went on without it.
-    if (std::chrono::milliseconds(std::abs(
-            gossip::clock_step_ms(std::exchange(served_at_, now), now))) > Replicator::kLagMax)
-        replicator_.compare_again();
+    const std::int64_t step_ms = gossip::clock_step_ms(std::exchange(served_at_, now), now);
+    if (std::chrono::milliseconds(std::abs(step_ms)) > Replicator::kLagMax)
+        replicator_.note_clock_step();
     watch_disk(now.monotonic, alarm);
     serve_boot(now, alarm);
     // The counts here may lag behind those of the host that has refused the job.

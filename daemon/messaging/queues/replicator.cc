@@ -99,6 +99,17 @@ void Replicator::compare_again() {
     }
 }
 
+void Replicator::note_clock_step() {
+    for (auto& [host, peer] : peers_) {
+        peer.serial = 0;
+        peer.sent.reset();
+        peer.patience = kPatienceMin;
+        peer.silent_from.reset();
+    }
+    completeness_.forget_silence();
+    compare_again();
+}
+
 // The answer to a page that is under way would move the holder's position forward again.
 void Replicator::offer_again(std::uint64_t first_batch) {
     for (auto& [host, peer] : peers_) {

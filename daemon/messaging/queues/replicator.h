@@ -67,6 +67,9 @@ public:
     void follow(const Rosters& rosters);
     // This host may have missed something.
     void compare_again();
+    // This host's clock was set. While it was far off, this host got no jobs and no answers, and
+    // the others went on without it. So they were not silent, and have to be waited for again.
+    void note_clock_step();
     // Offers the batches from this number on to each holder once more.
     void offer_again(std::uint64_t first_batch);
     void handle_page(const crypto::NodeId& sender, std::uint64_t epoch, SyncPage page);

@@ -1,9 +1,11 @@
 """`hearsay wait --copies` judges only copies, and says what it waits for."""
 import signal
 import subprocess
+import time
 import unittest
 
 from support.bad_days import set_clock
+from support.harness import alive
 from support.jobs import JobsCase, fail, publish, queue_on
 from support.waiting import PATIENCE, eventually
 
@@ -45,19 +47,17 @@ class WaitForCopies(JobsCase):
 
     def test_a_holder_whose_clock_keeps_it_from_getting_jobs_is_no_copy(self):
         a, b, c, d = hosts = self.queue_network("a", "b", "c", "d", holders=["a", "b", "c"])
-        set_clock(c, 0)
-        self.restart(c)
-        self.await_holders(hosts, 3)
-        for host in hosts:
-            host.command("wait", "--copies", check=True)
         set_clock(c, 600)
+        self.restart(c)
+        eventually(lambda: alive(a) == alive(d) == set("abcd"), "c to be back")
         publish(a, range(200))
-        for host in (a, d, b, c):
-            self.assertEqual(host.command("wait", "--copies", "--timeout", "2s").returncode, 1, host.name)
         eventually(lambda: "c is failing (it acknowledges no jobs" in
                    a.command("wait", "--copies", "--timeout", "100ms").stderr, "a to name the holder")
+        time.sleep(8)  # after ten seconds c has given up comparing, and calls itself complete
+        for host in hosts:
+            self.assertEqual(host.command("wait", "--copies", "--timeout", "2s").returncode, 1, host.name)
         set_clock(c, 0)
-        d.command("wait", "--copies", check=True)
+        eventually(lambda: d.command("wait", "--copies", "--timeout", "5s").returncode == 0, "three copies", 60)
         self.assertEqual(queue_on(c)["counts"]["waiting"], 200)
 
 
