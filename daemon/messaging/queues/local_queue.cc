@@ -10,29 +10,13 @@
 #include "daemon/messaging/queues/access_changes.h"
 
 namespace hearsay::host {
-namespace {
-
-// Takes one step towards a state that fits a value.
-void shorten(api::HolderState& state) {
-    constexpr std::size_t kShortKeySize = 60;
-    std::optional<api::BlockedKeys>& blocked = state.counts.blocked;
-    if (!state.counts.causes.empty())
-        state.counts.causes.pop_back();
-    else if (blocked && blocked->key.size() > kShortKeySize)
-        blocked->key = error_line(blocked->key, kShortKeySize - 3) + "...";
-    else
-        state.problem = "see its log";
-}
-
-}  // namespace
 
 LocalQueue::LocalQueue(QueueServices& services, const std::string& name, api::QueueRecord& record)
     : services_(services),
       name_{name, true},
       record_(record),
       database_(*services.disk, {services.node.identity().network, name}),
-      replicator_(services.node, services.now, database_, name_, record, holders_, sender()),
-      state_value_(services.node, {state_key(name_), "", 0, true, true}, kStatePause) {
+      replicator_(services.node, services.now, database_, name_, record, holders_, sender()) {
     database_.set_record(record.created, record.deleted);
     database_.on_change = [this] { services_.is_changed = true; };
     replicator_.on_stored = [this](const crypto::NodeId& holder, const StoredBatches& stored) {
@@ -85,17 +69,17 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     if (holders_.has_self || is_stranded(record_, rosters.snapshot.self)) database_.create();
     if (holders_.has_self) {
         if (!has_stopped_) join();
-    } else if (state_value_.is_set()) {
-        state_value_.unset();
+    } else if (report_.state_value().is_set()) {
+        report_.state_value().unset();
     }
     if (!has_stopped_ && services_.dispatch.workers.leases().has_news_for(name_.name)) join();
     if (seat_ && !has_stopped_) follow_members(rosters, others, now);
-    if (const auto told = source_state(); told && told->counts != told_counts_) {
+    if (const auto told = report_.state_of(choose_source()); told && told->counts != told_counts_) {
         told_counts_ = told->counts;
         load_ = {told->counts.jobs(), told->open_bytes.value_or(told->counts.bytes)};
     }
 
-    count_done();
+    report_.count_done();
 
     const bool was_handing_over = is_handing_over();
     const auto handover_ends =
@@ -135,26 +119,10 @@ void LocalQueue::judge_holders() {
 
 void LocalQueue::follow_members(const Rosters& rosters, Others others, Now now) {
     Group& group = seat_->member.group();
-    if (!seat_->member.follow(rosters, others, now)) state_value_.forget();
+    if (!seat_->member.follow(rosters, others, now)) report_.state_value().forget();
     group.expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
     if (services_.node.sync().values == gossip::SyncStage::current)
         free_jobs_of_forgotten_hosts(group, services_.node, rosters, now);
-}
-
-void LocalQueue::count_done() {
-    std::map<crypto::NodeId, std::optional<std::uint64_t>> counts;
-    for (const Holders::Holder& holder : holders_.all) {
-        // While a holder fills, it also ends jobs that were done long ago.
-        if (holder.is_self ? replicator_.is_filling() || replicator_.is_catching_up()
-                           : holder.state && holder.state->is_filling)
-            continue;
-        std::optional<std::uint64_t>& count = counts[holder.id];
-        if (holder.is_self && database_.is_known() && !database_.has_failed())
-            count = database_.status().counts.done;
-        else if (holder.is_other() && holder.state && !holder.state->is_broken)
-            count = holder.state->counts.done;
-    }
-    done_.follow(counts);
 }
 
 // Returns when the queue will have expired. A holder that does not report may have jobs.
@@ -302,14 +270,6 @@ std::optional<crypto::NodeId> LocalQueue::choose_source() const {
     return holders_.are_known && database_.exists() ? std::optional(self) : std::nullopt;
 }
 
-std::optional<api::HolderState> LocalQueue::source_state() const {
-    const auto source = choose_source();
-    const auto holder = std::ranges::find(holders_.all, source, &Holders::Holder::id);
-    if (holder == holders_.all.end() || (holder->is_self && !database_.is_known()))
-        return std::nullopt;
-    return holder->is_self ? own_state(count_running()) : holder->state;
-}
-
 bool LocalQueue::is_full(std::uint64_t more) const {
     const StoreStatus& own = database_.status();
     const bool is_current = holders_.has_self && !is_disk_stalled_ && !database_.has_failed();
@@ -382,25 +342,9 @@ std::optional<ApiError> LocalQueue::ask(JobCommand command, JobCommands::OnResul
     return std::nullopt;
 }
 
-std::uint64_t LocalQueue::count_only_here() const {
-    const std::uint64_t jobs = database_.status().counts.jobs();
-    const auto [after, until] = replicator_.uncopied();
-    if (holders_.count_able_others() == 0) return jobs;
-    return after < until ? std::min(jobs, uncopied_jobs_) : 0;
-}
-
 std::uint64_t LocalQueue::count_to_hand_over() const {
     if (replicator_.has_handed_over()) return 0;
     return std::max<std::uint64_t>(database_.status().counts.jobs(), 1);
-}
-
-LocalQueue::Running LocalQueue::count_running() const {
-    if (!seat_) return {};
-    const Group& group = seat_->member.group();
-    const WallTime now = services_.now().wall;
-    const Group::Running count = group.count_running(now);
-    if (count.delayed == 0) return {count};
-    return {count, stalled_jobs_of(group, services_.names, now)};
 }
 
 std::string LocalQueue::disk_problem() const {
@@ -416,75 +360,19 @@ std::string LocalQueue::order_problem() const {
            std::string("it runs jobs alone, and offline holders may have earlier ones");
 }
 
-api::HolderState LocalQueue::own_state(const Running& running) const {
-    api::HolderState state{.counts = database_.status().counts,
-                           .is_filling = replicator_.is_filling() || replicator_.is_catching_up(),
-                           .is_failing = database_.is_failing() || is_disk_stalled_,
-                           .problem = error_line(disk_problem(), 320),
-                           .is_stalled = is_disk_stalled_,
-                           .is_broken = database_.has_failed(),
-                           .running = running.running,
-                           .refused_size = refused_size_,
-                           .open_bytes = database_.status().open_bytes};
-    const std::uint64_t parked = std::min(running.delayed, state.counts.delayed);
-    state.counts.delayed -= parked;
-    state.counts.waiting += parked;
-    state.counts.stalled = running.stalled;
-    if (state.problem.empty()) state.problem = order_problem();
-    if (blocked_ && state.counts.failed > 0)
-        state.counts.blocked = {
-            blocked_->count, blocked_->key,
-            crypto::to_hex(blocked_->job.uid.view()) + '/' + std::to_string(blocked_->job.index)};
-    if (state.counts.delayed + state.counts.failed > 0) state.counts.causes = causes_;
-    state.counts.retrying = std::min(retries_.jobs, state.counts.delayed);
-    if (state.counts.retrying > 0) state.counts.failed_attempts = retries_.attempts;
-    for (const Holders::Holder& holder : holders_.all)
-        if (const auto lag = replicator_.lag_of(holder))
-            state.lags.emplace_back(holder.name, whole_ms(*lag) / 1000);
-    return state;
+QueueReport::Condition LocalQueue::condition() const {
+    return {seat_ ? &seat_->member : nullptr, is_disk_stalled_, disk_problem(), order_problem(),
+            refused_size_};
 }
 
 api::Queue LocalQueue::describe(const Rosters& rosters) const {
-    api::Queue listed;
-    const WallTime now = services_.now().wall;
-    listed.name = name_.name;
-    for (const auto& [pattern, since] : record_.topics) listed.topics.push_back(pattern);
-    listed.max_jobs = record_.max_jobs;
-    listed.max_bytes = record_.max_bytes;
-    listed.has_fixed_topics = record_.topics_version > 0;
-    listed.attempts = record_.attempts;
-    listed.expires = record_.expires;
-    listed.max_running = record_.max_running;
-    listed.max_rate = record_.max_rate;
-    listed.is_keyed = record_.is_keyed;
-    listed.is_paused = record_.is_paused();
-    listed.cancelled = record_.cancelled;
-    listed.done_total = done_.total();
+    api::Queue listed = report_.describe(rosters, choose_source());
     std::uint64_t refused = std::max<std::uint64_t>(refused_size_, 1);
     for (const Holders::Holder& holder : holders_.all)
         if (holder.is_other() && holder.state)
             refused = std::max(refused, holder.state->refused_size);
     listed.is_full = is_full(std::min(refused, record_.max_bytes));
-    listed.hosts = list_hosts(
-        rosters.of(name_), rosters.snapshot.self,
-        std::optional<std::uint64_t>(seat_ ? seat_->member.group().workers().count() : 0),
-        services_.names);
-    std::erase_if(listed.hosts, [](const api::GroupHost& host) { return host.workers == 0; });
-    if (seat_) seat_->member.count_held(listed.hosts);
-    for (const api::GroupHost& host : listed.hosts) listed.workers += host.workers;
-
-    if (const auto state = source_state()) {
-        listed.counts = state->counts;
-        listed.running = seat_ ? count_running().running : state->running;
-    }
-    if (listed.counts && listed.counts->oldest_ms != 0)
-        listed.oldest_age =
-            std::chrono::milliseconds(now.ms - std::min(now.ms, listed.counts->oldest_ms));
-    listed.only_here = count_only_here();
     listed.is_copy_slow = own_jobs_.is_copy_slow(services_.now().monotonic);
-    listed.problem = disk_problem();
-    list_holders(listed, rosters);
-    count_copies(listed, rosters);
     if (!seat_) return listed;
     const Workers& workers = seat_->member.group().workers();
     listed.broken_here = workers.count_broken();
@@ -492,55 +380,6 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
         listed.withheld_here = "this host has just started, and waits for the other holders";
     if (workers.count_cut_off() > 0) listed.withheld_here = "this host is cut off from the others";
     return listed;
-}
-
-api::QueueHolder LocalQueue::describe(const Holders::Holder& holder) const {
-    const api::HolderState state =
-        holder.is_self ? own_state({}) : holder.state.value_or(api::HolderState{{}, true});
-    const std::optional<Duration> lag = replicator_.lag_of(holder);
-    const bool is_behind = std::max(lag, holder.reported_lag) == Replicator::kLagMax;
-    const std::string label = services_.names.of(holder.id).label;
-    api::QueueHolder listed{holder.id.is_zero() ? holder.name : crypto::to_text(holder.id),
-                            label.empty() ? holder.name : label,
-                            !holder.is_alive                ? "offline"
-                            : state.is_failing              ? "failing"
-                            : state.is_filling || is_behind ? "filling"
-                                                            : "ok",
-                            state.problem};
-    if (lag) listed.lag = *lag + std::chrono::milliseconds(1);
-    // A report is rounded down to seconds, up to kStatePause old, and takes a moment to be read.
-    if (holder.reported_lag && holder.is_alive)
-        listed.lag = std::max(listed.lag, *holder.reported_lag + 2 * kStatePause);
-    return listed;
-}
-
-void LocalQueue::list_holders(api::Queue& listed, const Rosters& rosters) const {
-    listed.has_named_holders = record_.is_named;
-    for (const Holders::Holder& holder : holders_.all) listed.holders.push_back(describe(holder));
-    for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
-        if (!host.is_gone() || !is_stranded(record_, host.id)) continue;
-        const std::string id = crypto::to_text(host.id);
-        std::erase_if(listed.holders, [&](const api::QueueHolder& one) { return one.id == id; });
-        listed.holders.push_back(
-            {id, services_.names.of(host.id).label, "offline",
-             "it has jobs that no living holder has: start it, or `hearsay forget` it"});
-    }
-}
-
-void LocalQueue::count_copies(api::Queue& listed, const Rosters& rosters) const {
-    listed.copies = static_cast<std::uint64_t>(
-        std::ranges::count(listed.holders, "ok", &api::QueueHolder::state));
-    // Holders that call themselves complete do not know of these jobs.
-    if (!record_.stranded.empty()) listed.copies = std::min<std::uint64_t>(listed.copies, 1);
-    if (!record_.stranded.empty() && holders_.is_single) listed.copies = 0;
-    // Hosts count even if an ACL keeps them from holding the queue.
-    const auto hosts =
-        std::ranges::count_if(rosters.snapshot.members,
-                              [](const gossip::MemberSnapshot& host) { return !host.is_gone(); });
-    listed.copies_wanted = record_.is_named
-                               ? holders_.all.size()
-                               : std::clamp<std::size_t>(holders_.all.size(), hosts > 1 ? 2 : 1,
-                                                         HolderChoice::kWanted);
 }
 
 // ---- one turn -----------------------------------------------------------------------------------
@@ -598,8 +437,9 @@ bool LocalQueue::serve(Alarm& alarm) {
     stamps_.serve(now.monotonic, alarm);
     own_jobs_.serve(now.monotonic, alarm);
     commands_.serve(now.monotonic, alarm);
-    tell_state(now.monotonic, alarm);
-    survey(now.monotonic, alarm);
+    if (holders_.has_self && !has_stopped_ && (database_.exists() || is_disk_stalled_))
+        report_.tell_state(now.monotonic, alarm);
+    report_.survey(now.monotonic, alarm);
     const bool has_news = handover_.serve(own_jobs_.is_idle());
     database_.serve(now, alarm);
     watch_disk(now.monotonic, alarm);  // a transaction may have begun
@@ -704,47 +544,6 @@ void LocalQueue::give_up_seat(Now now) {
     ++services_.left;
 }
 
-void LocalQueue::tell_state(Instant now, Alarm& alarm) {
-    if (!holders_.has_self || has_stopped_ || !(database_.exists() || is_disk_stalled_)) return;
-    if (now < state_value_.free_at()) return alarm.set(state_value_.free_at());
-    if (!services_.node.allows(services_.node.identity().id, name_.key())) return;
-    // That walks through the table, so it is not for every turn.
-    if (const Instant due = running_counted_at_ + kStatePause / 8; now < due) {
-        alarm.set(due);
-    } else {
-        running_ = count_running();
-        running_counted_at_ = now;
-    }
-    api::HolderState state = own_state(running_);
-    std::string text = api::to_json(state);
-    for (; state_value_.key().size() + text.size() > gossip::Value::kSizeMax;
-         text = api::to_json(state))
-        shorten(state);
-    state_value_.set(std::move(text), now);
-    if (now < state_value_.free_at()) alarm.set(state_value_.free_at());
-}
-
-void LocalQueue::survey(Instant now, Alarm& alarm) {
-    if (!database_.exists()) return;
-    const auto [after, until] = replicator_.uncopied();
-    // Alone it has all of them, which needs no counting.
-    const std::uint64_t last = holders_.count_able_others() == 0 ? 0 : until;
-    const auto inputs = std::tuple(database_.status().revision, after, last);
-    if (inputs == surveyed_ || !survey_from_) return;
-    if (now < *survey_from_) return alarm.set(*survey_from_);
-    surveyed_ = inputs;
-    survey_from_.reset();
-    database_.query(
-        [first = after, last](JobStore& store) {
-            return std::tuple(store.causes(), store.retries(), store.count_jobs(first, last),
-                              store.blocked_lines());
-        },
-        [this](auto found) {
-            survey_from_ = services_.now().monotonic + kStatePause / 4;
-            if (found) std::tie(causes_, retries_, uncopied_jobs_, blocked_) = std::move(*found);
-        });
-}
-
 void LocalQueue::leave() {
     if (seat_) seat_->member.leave(true, services_.now());
     save_changes();
@@ -765,7 +564,7 @@ void LocalQueue::close(const std::string& why) {
         seat_->member.group().workers().recall_all();
         give_up_seat(services_.now());
     }
-    state_value_.unset();
+    report_.state_value().unset();
     own_jobs_.give_up(why);
     stamps_.wake_all();
     commands_.give_up();

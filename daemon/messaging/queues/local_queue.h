@@ -3,9 +3,9 @@
 #include "daemon/messaging/groups/groups.h"
 #include "daemon/messaging/queues/arbitration.h"
 #include "daemon/messaging/queues/commands.h"
-#include "daemon/messaging/queues/done_count.h"
 #include "daemon/messaging/queues/handover.h"
 #include "daemon/messaging/queues/intake.h"
+#include "daemon/messaging/queues/queue_report.h"
 #include "daemon/messaging/queues/stamps.h"
 #include "daemon/messaging/queues/window.h"
 
@@ -37,8 +37,7 @@ struct QueueServices {
 // One queue on this host, which may publish its jobs, hold them, work on them, or only know of it.
 class LocalQueue {
 public:
-    // Between two values with a holder's counts, which every host of the network receives.
-    static constexpr Duration kStatePause = std::chrono::seconds(2);
+    static constexpr Duration kStatePause = QueueReport::kStatePause;
     // A host that is no holder stays a member for so long after its last worker.
     static constexpr Duration kIdleMemberFor = std::chrono::seconds(10);
     // Between two looks at the processes for which jobs are parked.
@@ -125,29 +124,18 @@ public:
     void close(const std::string& why);
 
 private:
-    struct Running : Group::Running {
-        std::optional<api::StalledJobs> stalled{};
-    };
-
     SendToHost sender();
     void judge_holders();
     void follow_members(const Rosters& rosters, Others others, Now now);
     std::optional<Instant> follow_use(const Rosters& rosters, Instant now);
     std::optional<crypto::NodeId> choose_source() const;
-    std::optional<api::HolderState> source_state() const;
-    void count_done();
-    void list_holders(api::Queue& listed, const Rosters& rosters) const;
-    api::QueueHolder describe(const Holders::Holder& holder) const;
-    void count_copies(api::Queue& listed, const Rosters& rosters) const;
-    Running count_running() const;
+    QueueReport::Condition condition() const;
     void note_refused(std::uint64_t size);
     void watch_disk(Instant now, Alarm& alarm);
     std::string disk_problem() const;
     std::string order_problem() const;
     void serve_boot(Now now, Alarm& alarm);
     void end_boot(bool is_informed);
-    void tell_state(Instant now, Alarm& alarm);
-    std::uint64_t count_only_here() const;
     bool is_full(std::uint64_t more) const;
     bool may_serve_jobs() const;
     void serve_seat(Now now, Alarm& alarm);
@@ -156,8 +144,6 @@ private:
     // A new holder's database is still being made, and work for it waits behind that.
     bool has_database() const { return database_.exists() || holders_.has_self; }
     void give_up_seat(Now now);
-    void survey(Instant now, Alarm& alarm);
-    api::HolderState own_state(const Running& running) const;
     void warn(const std::string& sentence) const;
     void warn_of_loss(const std::string& sentence) const;
 
@@ -178,6 +164,9 @@ private:
     JobServer server_{services_.node, database_, sender()};
     JobCommands commands_{services_.now, database_, replicator_, holders_, sender()};
     Handover handover_{database_, replicator_, record_, holders_};
+    QueueReport report_{services_.node, services_.now, services_.names,
+                        name_,          record_,       holders_,
+                        database_,      replicator_,   [this] { return condition(); }};
     std::optional<Seat> seat_;
     Instant needed_at_{};  // when the seat last was
     Instant watch_workers_at_{};
@@ -195,20 +184,9 @@ private:
     std::uint64_t refused_size_ = 0;
     Instant refused_at_ = Instant::min();
 
-    OwnValue state_value_;
     // What a holder has last said in its value or in an acknowledgement: its jobs and its bytes.
     std::pair<std::uint64_t, std::uint64_t> load_{};
     api::QueueCounts told_counts_;
-    DoneCount done_;
-    // These four take a query, so they are up to kStatePause old.
-    api::Entries<std::uint64_t> causes_;
-    JobStore::Retries retries_;
-    std::optional<BlockedLines> blocked_;
-    std::uint64_t uncopied_jobs_ = 0;
-    std::tuple<std::uint64_t, std::uint64_t, std::uint64_t> surveyed_{};
-    std::optional<Instant> survey_from_ = Instant::min();  // nullopt: one is under way
-    Running running_;
-    Instant running_counted_at_ = Instant::min();
     std::string problem_;  // that the log has
 };
 
