@@ -213,12 +213,8 @@ std::optional<Clock::time_point> end_of_timeout(const SubscribeOptions& options)
 void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
     const ListenLimits limits{options.count, end_of_timeout(options), options.timeout};
     IdleNotice idle(globals.socket, options.queue.value_or(""));
-    if (options.is_worker() && options.exec)
-        return run_for_jobs(visit, exec_options(options), limits, confirm_timeout(options), idle);
     if (options.is_worker())
-        return show_jobs(visit, limits, idle, [&](const hearsay_item& job) {
-            print_message(job, options, globals.paint);
-        });
+        return run_for_jobs(visit, exec_options(options), limits, confirm_timeout(options), idle);
     std::optional<OnceEvents> once;
     if (!options.once.empty())
         once.emplace(globals.socket, options.once == "true" ? "" : options.once,
@@ -305,7 +301,7 @@ hearsay_group_options group_options(const SubscribeOptions& options) {
         throw CLI::ValidationError(
             options.queue ? "--queue" : "--group",
             "remembers its position; with it, --since takes a time, at which a new group starts");
-    return {static_cast<std::uint32_t>(options.exec ? options.exec_jobs : 1),
+    return {static_cast<std::uint32_t>(options.exec_jobs),
             static_cast<std::uint32_t>(confirm_timeout(options).count()), options.attempts,
             how.since_ms};
 }
@@ -346,7 +342,7 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
         "has done it; needs --exec. The queue has to exist, and a TOPIC only filters its jobs");
     add_kind("--group", options.group,
              "Be a worker of the queue group NAME: each message goes to one worker, and waits in "
-             "memory only for its lifetime")
+             "memory only for its lifetime; needs --exec")
         ->excludes("--queue");
     verb.get_option("--exec-timeout")
         ->description(
@@ -394,6 +390,10 @@ void check(const SubscribeOptions& options) {
             "--queue needs --exec, since a worker deletes each job that it has done. To look at "
             "the jobs, run `hearsay queue show " +
             printable(shell_word(*options.queue)) + "`; to print and delete them, add --exec cat");
+    if (options.group && !options.exec)
+        throw CLI::ValidationError(
+            "--group needs --exec, since a job that a worker has printed goes to no other. To look "
+            "at the messages, leave --group out; to print and confirm the jobs, add --exec cat");
     if (!options.exec) return;
     // It may be there by the time it is needed, so this is no reason to end.
     if (const std::string why = os::why_not_run(exec_options(options).words.front()); !why.empty())

@@ -1,6 +1,5 @@
 #include "cli/exec/worker.h"
 
-#include <csignal>
 #include <cstdio>
 #include <memory>
 
@@ -15,10 +14,6 @@ namespace hearsay::client {
 namespace {
 
 using platform::HeldJobs;
-
-// A signal that comes just before a wait is noticed after this long.
-constexpr int kSignalLookMs = 1000;
-volatile std::sig_atomic_t is_told_to_end = 0;
 
 void tell_of_job(const std::string& text) { std::fprintf(stderr, "hearsay: %s\n", text.c_str()); }
 
@@ -123,38 +118,6 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
     if (seen < limits.count) throw too_few(seen, limits.count, limits.timeout);
     if (pool.failed() > 0)
         throw Stop{kExitRefused, std::to_string(pool.failed()) + " commands failed"};
-}
-
-void show_jobs(Visit& visit, const ListenLimits& limits, IdleNotice& idle,
-               const std::function<void(const hearsay_item&)>& show) {
-    os::on_signals({SIGINT, SIGTERM}, [](int) { is_told_to_end = 1; });
-    std::uint64_t seen = 0;
-    std::optional<std::string> shown;  // and not confirmed
-    while (true) {
-        // It leaves first, or the last confirmation would bring one job more.
-        const bool is_over = is_told_to_end != 0 || is_reached(limits, seen);
-        if (is_over) leave_group(visit);
-        if (const auto id = std::exchange(shown, std::nullopt))
-            visit.use([&](Client& client) { client.confirm(*id); });
-        if (is_over) break;
-        const auto item = next_item(visit);
-        if (!item) {
-            const int look_ms = earlier(idle.look(), kSignalLookMs);
-            wait_for_daemon(visit.client(), earlier(wait_ms(limits.end), look_ms));
-            continue;
-        }
-        if (item->kind != HEARSAY_MESSAGE) {
-            tell_of_job(platform::job_report_text(*item));
-            continue;
-        }
-        show(*item);
-        if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0)
-            throw Stop{kExitRefused, kCannotWrite};
-        shown = item->id;
-        ++seen;
-    }
-    if (is_told_to_end == 0 && seen < limits.count)
-        throw too_few(seen, limits.count, limits.timeout);
 }
 
 }  // namespace hearsay::client

@@ -1,6 +1,6 @@
 #pragma once
 
-#include <functional>
+#include <chrono>
 
 #include "cli/exec/exec.h"
 #include "cli/exec/idle_notice.h"
@@ -12,9 +12,5 @@ namespace hearsay::client {
 // signal it leaves the group and lets the commands finish; a second signal stops them.
 void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
                   std::chrono::milliseconds confirm_timeout, IdleNotice& idle);
-
-// Shows each job of a queue group, and confirms it once it is written. It ends in the same ways.
-void show_jobs(Visit& visit, const ListenLimits& limits, IdleNotice& idle,
-               const std::function<void(const hearsay_item&)>& show);
 
 }  // namespace hearsay::client

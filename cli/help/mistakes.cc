@@ -13,6 +13,7 @@
 #include "cli/shared/command_line.h"
 #include "cli/shared/selection.h"
 #include "config/text/duration.h"
+#include "config/text/pattern_doubt.h"
 
 namespace hearsay::client {
 namespace {
@@ -252,6 +253,10 @@ void check_operands(const TypedLine& line, const CLI::App& verb) {
         if (const auto pattern = expanded_pattern(operand, operands, is_lasting); !pattern.empty())
             refuse_operand(operand + " is a file, as if the shell had expanded a pattern; write " +
                            shell_word(pattern));
+        // The daemon judges the patterns of queues, groups and ACLs, which may have them already.
+        if (const std::string doubt = config::pattern_warning(operand);
+            !doubt.empty() && !has_queue_name && !is_acl && !is_worker)
+            refuse_slip(std::string(doubt).append(". Write ? for such a character itself"));
         // Word processors and chats turn -- into a long dash.
         if (const std::string name = option_name_in(operand);
             !operand.starts_with('-') && name.starts_with("--") && has_option(verb, name))

@@ -19,7 +19,7 @@ HAS_NEW_PACKAGED_COMMENTS = True
 # Subcommands. Empty it when the next release is recorded.
 REMOVED_COMMANDS = {"config harden"}
 # Words of the refusals of command lines that were slips. Empty it when the next release is recorded.
-REFUSED_SLIPS = ("--queue needs --exec", "for hearsay or for the command?")
+REFUSED_SLIPS = ("--queue needs --exec", "--group needs --exec", "for hearsay or for the command?")
 # By the state of the third host, the client and the line of exit_codes.py. Empty it when the next release is recorded.
 CHANGED_EXIT_CODES = {("left", "new", "ask load --to beta --to gamma"): 1}
 # An empty list of these keys now allows only root. They stay listed while a golden file has them empty.

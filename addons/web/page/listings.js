@@ -248,7 +248,7 @@ const groups = {
     numberColumn("Failed", (g) => g.failed, count),
     numberColumn("Expired", (g) => g.expired, count),
   ],
-  empty: () => "There is no queue group. `hearsay subscribe TOPIC --group NAME` joins one.",
+  empty: () => "There is no queue group. `hearsay subscribe TOPIC --group NAME --exec COMMAND` joins one.",
 };
 
 /** @type {Listing<Topic>} */

@@ -97,6 +97,10 @@ std::optional<ApiError> Values::refuse_beyond_share(const std::string& key, cons
 void Values::set(const SetRequest& request, Output& client) {
     if (const auto error = refuse_key(request.key, request.while_connected, client))
         return client.reply_error(request, *error);
+    if (request.key == api::kCheckerKey && !request.while_connected)
+        return client.reply_error(
+            request, {"reserved", request.key + " is the key of hearsay-services, which would " +
+                                      "overwrite it when it starts here; choose another key"});
     if (request.sealed)
         return client.reply_error(
             request, {"bad_request", "a value cannot be sealed: every member can read it"});
@@ -112,11 +116,7 @@ void Values::set(const SetRequest& request, Output& client) {
     if (!refusal) std::erase(released_, request.key);
     if (!refusal && request.while_connected) note_holder(order, client);
     if (!refusal && !request.while_connected) holders_.erase(request.key);
-    std::vector<std::string> warnings;
-    if (api::is_service_key(request.key) && !request.while_connected)
-        warnings.push_back(request.key + " is a key of hearsay's own services, and is " +
-                           "overwritten when one starts here; choose another key");
-    client.reply_result(request, refusal, warnings);
+    client.reply_result(request, refusal);
 }
 
 // Earlier holders stay, as in a deployment whose new process may fail. hearsay's own programs agree
