@@ -370,7 +370,10 @@ hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
     tell_finished(is_interrupted || is_due ? 1 : kFinishedToldAtOnce);
     if (is_interrupted) return fail(HEARSAY_TIMEOUT, "the wait was interrupted");
     if (!ahead.empty() || (is_due && !connection.has_room())) read_ahead();
-    if (work && connection.is_ours()) take_in();  // a recall comes behind its job
+    if (work && connection.is_ours()) {
+        if (!shows_recalls && work->note_asking()) send(work->starts_request());
+        take_in();  // a recall comes behind its job
+    }
     if (!ahead.empty()) {
         item = std::move(ahead.front());
         ahead.pop_front();
@@ -494,6 +497,7 @@ hearsay_code hearsay_client::ask_as_worker(const std::string& request) {
 
 // Unlike other requests, one that a restart has cut off is sent again: see Work::send_outcomes().
 hearsay_code hearsay_client::settle_job(const std::string& id, const std::string& outcome) {
+    if (id == work->at_hand) work->at_hand.clear();
     if (!connection.is_ours() || !work->owe(id, outcome)) return ask_as_worker(outcome);
     const Deadline deadline = deadline_in(timeout_ms);
     while (true) {
@@ -605,6 +609,7 @@ std::vector<std::string> hearsay_client::drop_messages() {
 
 hearsay_code hearsay_client::give_out(hearsay_item* out) {
     if (item.view.kind == HEARSAY_MESSAGE) listening.note_message(item.id);
+    if (item.view.kind == HEARSAY_MESSAGE && work) work->at_hand = item.id;
     is_retryable = item.view.kind == HEARSAY_ANSWER && hearsay::flag_at(item.line, "retryable");
     *out = item.view;
     return HEARSAY_OK;
@@ -714,6 +719,7 @@ bool hearsay_client::note_join_answer(std::string_view line) {
         listening_request = send(work->join_request());
         return true;
     }
+    if (!work->starts.empty()) send(work->starts_request());
     if (work->has_left) send(R"("op":"unsubscribe")");
     work->send_outcomes([this](const std::string& outcome) { return send(outcome); });
     return true;

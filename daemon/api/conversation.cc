@@ -56,9 +56,10 @@ bool promises_to_save(const ApiRequest& request) {
            (request.op->name == "withdraw" || right_for(request) != ApiRight::inspect);
 }
 
-// Failover depends on values, and a keeper's key is needed most when its disk fails.
+// Failover depends on values. A drain and a keeper's key are needed most when the disk fails.
 bool only_warns_if_unsaved(const ApiRequest& request) {
-    return request.op->saves == "values" || keeper_step(request) == "export";
+    return request.op->saves == "values" || request.op->name == "drain" ||
+           keeper_step(request) == "export";
 }
 
 bool may_change_network(const ApiRequest& request) {

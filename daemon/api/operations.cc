@@ -120,6 +120,9 @@ void subscribe(ApiChannel& from, const SubscribeRequest& request) {
     if (!works && (request.limit || request.attempts))
         return from.output().reply_error(
             request, {"bad_request", R"("limit" and "attempts" need a "group" or a "queue")"});
+    if (!works && request.starts)
+        return from.output().reply_error(
+            request, {"bad_request", R"("starts" needs a "queue" or a "group")"});
     // This comes first, since the subscription makes the group exist.
     if (request.group && from.caller().may(ApiRight::inspect))
         from.output().warn(warn_of_duplicate_group(*request.group, request.topics,

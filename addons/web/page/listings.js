@@ -3,7 +3,7 @@
 
 import { chips, coded, codedFor, dateColumn, numberColumn } from "./columns.js";
 import { byName, bytes, count, make, milliseconds, plural, someOf, span } from "./format.js";
-import { programs, unheard } from "./programs.js";
+import { programs, standsStill, unheard } from "./programs.js";
 
 /** Seconds for which a failed run or job is trouble. After that it is history, which nobody can repair. */
 const kRecent = 3600;
@@ -155,6 +155,8 @@ export const queues = {
       return trouble("error", "no worker", "queue_no_worker", "Queues with jobs and no worker");
     if (state.findings.some(codedFor("queue " + subject, "queue_failing")))
       return trouble("error", "failing", "queue_failing", "Queues whose jobs fail again and again");
+    if (standsStill(state, "queue", subject, workers))
+      return { level: "warning", word: "stuck", subject, problem: "Queues that wait for stuck workers" };
     if (copies < Math.min(2, holders.length))
       return trouble("warning", "one copy", "queue_copies", "Queues with only one copy");
     if (counts.blocked) return trouble("warning", "blocked keys", "queue_blocked_key", "Queues with blocked keys");
@@ -228,6 +230,8 @@ const groups = {
     }
     if (waiting > 0 && workers === 0)
       return trouble("error", "no worker", "Groups with jobs and no worker", "group_no_worker");
+    if (standsStill(state, "group", subject, workers))
+      return { level: "warning", word: "stuck", subject, problem: "Groups that wait for stuck workers" };
     const losses = ["group_lost_jobs", "group_left_behind"];
     if ((loss_age !== null && loss_age < kRecent) || state.findings.some(codedFor("group " + subject, ...losses)))
       return trouble("warning", "jobs not done", "Groups with failed or expired jobs", ...losses);

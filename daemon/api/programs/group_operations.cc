@@ -15,6 +15,14 @@ bool is_job_time(std::optional<Duration> time) {
     return !time || (*time >= Duration::zero() && *time <= QueueGroups::kJobTimeMax);
 }
 
+// nullopt: the request has no such word.
+std::optional<JobStarts> starts_of(const SubscribeRequest& request) {
+    if (request.starts == "in_places") return JobStarts::in_places;
+    if (request.starts == "one_by_one") return JobStarts::one_by_one;
+    if (request.starts == "on_arrival") return JobStarts::on_arrival;
+    return std::nullopt;
+}
+
 void begin_job_event(JsonWriter& json, std::string_view kind, const GroupName& group,
                      const JobId& job, WallTime now) {
     json.begin_object().key("event").text(kind).key("at").time(now);
@@ -43,6 +51,8 @@ std::optional<ApiError> refuse_options(const SubscribeRequest& request, const Gr
     if (request.timeout &&
         (*request.timeout <= Duration::zero() || *request.timeout > QueueGroups::kJobTimeMax))
         return bad_request(R"("timeout" is more than 0 seconds and at most 30 days)");
+    if (request.starts && !starts_of(request))
+        return bad_request(R"("starts" is "in_places", "one_by_one" or "on_arrival")");
     if (request.attempts == 0) return bad_request(R"("attempts" is at least 1)");
     if (!is_job_time(request.grace)) return bad_request(R"("grace" is from 0 seconds to 30 days)");
     if (!is_job_time(request.cut_off_wait) || request.cut_off_word.value_or("forever") != "forever")
@@ -73,6 +83,7 @@ WorkRequest GroupOperations::work_request(const SubscribeRequest& request, const
                        request.limit, request.timeout, request.attempts};
     wanted.resumes = request.resume.has_value();
     wanted.is_blocking = request.blocking;
+    wanted.starts = starts_of(request);
     wanted.grace = request.grace;
     wanted.cut_off_wait = request.cut_off_word ? Duration::max() : request.cut_off_wait;
     const Caller& caller = client.output().caller();

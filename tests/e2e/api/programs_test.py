@@ -254,7 +254,9 @@ class Jobs(ProgramsCase):
             self.assertEqual((row[noun], row["open"], row["lag"] >= 0.1), ("mail", 1, True))
             worker.call("confirm", message=job)
             worker.call("release", message=worker.next_event("message")[0]["id"], failed=True)
-            worker.next_event("message")
+            late = worker.next_event("message")[0]["id"]
+            eventually(lambda n=noun: programs(a, topic=n)[0]["failed"] == 2, "the job to time out")
+            self.assertRaises(Refused, worker.call, "release", message=late)  # it frees the place all the same
             worker.next_event("message")
             self.assert_has(row := programs(a, topic=noun)[0], done=1, failed=2, cause="timeout")
             self.assertGreater(row["latency"], 0.1)
