@@ -124,6 +124,8 @@ Patience hearsay_client::patience_for(std::string_view members) const {
     if (is_publishing(members) &&
         (on_held || (!is_timeout_chosen && members.find(R"(,"wait":false)") == members.npos)))
         patience.extend_while_held(path, timeout_ms, on_held);
+    else if ((on_held || !is_timeout_chosen) && hearsay::client::is_changing_jobs(members))
+        patience.extend_while_alive(path, timeout_ms, on_held);
     return patience;
 }
 

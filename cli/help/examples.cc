@@ -267,7 +267,9 @@ hearsay queue retry mail)"},
 hearsay queue cancel mail 5c0f6b1e9a2d47c3b8e1f4a7d2c96e30/0 --stop
 # Add a reminder with an id of your own, and call it off
 hearsay enqueue mail 'pay now' --delay 1h --job-id order-17
-hearsay queue cancel mail --job-id order-17)"},
+hearsay queue cancel mail --job-id order-17
+# Delete all jobs of one key
+hearsay queue cancel accounts --job-key account-17)"},
     {"queue purge", R"(
 # Delete the failed jobs, and keep the others
 hearsay queue purge mail --state failed --yes)"},

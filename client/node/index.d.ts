@@ -358,10 +358,11 @@ export interface StoredJob {
   error?: string;
   /** While it is running: where, and since which Unix time. */
   lease?: { host: string; worker: string; since_ms: number };
+  job_key?: string;
 }
 
 export interface JobsOptions extends Abortable {
-  state?: JobState;
+  state?: JobState | "running";
   /** The default is 100, and the most 1,000. */
   limit?: number;
   /** The `next` of the previous call. */
@@ -398,8 +399,8 @@ export interface Queues {
   job(queue: string, id: string,
     options?: Abortable): Promise<StoredJob & { headers: Record<string, string>; payload: Buffer | null }>;
   /**
-   * The id of the job that was published with this `jobId`, or the error `no_such_message`. `topic` is needed if the
-   * queue's patterns have a wildcard.
+   * The id of the job that was published with this `jobId`, or the error `no_such_message`. `topic` is needed if
+   * jobs on several topics have the id.
    */
   findJob(queue: string, jobId: string, options?: Abortable & { topic?: string }): Promise<string>;
   /**
@@ -410,7 +411,7 @@ export interface Queues {
   /** Those that are running run on, unless `stop` cancels their handlers or commands. */
   cancel(queue: string, ids: string[], options?: Abortable & { stop?: boolean }): Promise<number>;
   /** Removes the jobs in a state, or all. */
-  purge(queue: string, state?: JobState, options?: Abortable): Promise<number>;
+  purge(queue: string, state?: JobState | "running", options?: Abortable): Promise<number>;
 }
 
 /** It reconnects after a daemon restart, and keeps the process alive until close(). */

@@ -308,6 +308,7 @@ ApiOperations api_operations() {
         {"queues", inspect, by_queues<&QueueOperations::list>()},
         // It asks for the right to the topic of each job.
         {"queue.jobs", inspect, by_queues<&QueueOperations::list_jobs>()},
+        {"queue.keys", inspect, by_queues<&QueueOperations::list_keys>()},
         {"queue.find", inspect, by_queues<&QueueOperations::find>()},
         {"queue.create", create, by_queues<&QueueOperations::create>()},
         {"queue.set", manage, by_queues<&QueueOperations::set>()},

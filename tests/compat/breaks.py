@@ -12,6 +12,8 @@ CHANGED_ANSWERS = (
     '"hearsay check --members 2 --json: 0" is now "hearsay check --members 2 --json: 1"',
     "hearsay check --members 9 --json: 2: json[].health[] was promised to be missing",
     "hearsay check --members 9 --json: 2: the field json[].advice (list) is gone",
+    # A job id finds its job on any topic.
+    '"queue.find refused: needs_topic" is now "queue.find"',
     # A tag that matches no host is now a `mistake`.
     "select: the field warnings (list) is gone")
 # The comments of the packaged hearsay.toml have changed with the defaults. Reset it when the next release is recorded.

@@ -237,6 +237,8 @@ withHosts("a job is found by its own id", 1, async ({ queues }) => {
   await queues.create("q", "t/*");
   const { id } = await queues.enqueue("q", "t/a", "", { jobId: "one" });
   assert.equal(await queues.findJob("q", "one", { topic: "t/a" }), id);
+  assert.equal(await queues.findJob("q", "one"), id);
+  await queues.enqueue("q", "t/b", "", { jobId: "one" });
   await assert.rejects(queues.findJob("q", "one"), { code: "needs_topic" });
 });
 

@@ -384,6 +384,8 @@ func TestAJobIsFoundByItsOwnID(t *testing.T) {
 	equal(t, client.CreateQueue(ctx, "q", []string{"t/*"}, nil), nil)
 	job := must(client.Enqueue(ctx, "q", "t/a", nil, &hearsay.PublishOptions{JobID: "one"}))
 	equal(t, must(client.FindJob(ctx, "q", "one", "t/a")), job.ID)
+	equal(t, must(client.FindJob(ctx, "q", "one", "")), job.ID)
+	must(client.Enqueue(ctx, "q", "t/b", nil, &hearsay.PublishOptions{JobID: "one"}))
 	_, err := client.FindJob(ctx, "q", "one", "")
 	equal(t, code(err), "needs_topic")
 }

@@ -126,6 +126,7 @@ type StoredJob struct {
 	Host      string // the label of the host on which it last failed
 	Error     string // of that attempt
 	Lease     *Lease // nil unless it is running
+	JobKey    string `json:"job_key"`
 	// Only Client.Job fills these.
 	Headers Headers
 	Payload []byte `json:"payload_base64"`
@@ -166,7 +167,7 @@ func (c *Client) Job(ctx context.Context, queue, id string) (StoredJob, error) {
 }
 
 // FindJob returns the id of the job that was published with this JobID, or the error "no_such_message".
-// The topic may be empty unless the queue's patterns have a wildcard.
+// The topic may be empty unless jobs on several topics have the id.
 func (c *Client) FindJob(ctx context.Context, queue, jobID, topic string) (string, error) {
 	r := request{"queue": queue, "job_id": jobID}
 	setNonZero(r, "topic", topic)

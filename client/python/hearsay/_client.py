@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 from ._ask import AnswerList
 from ._ask_one import _ask_in_background, ask_one
-from ._connection import _connect_within, _Connection, _holds_back, _socket_path
+from ._connection import _connect_within, _Connection, _holds_back, _probe, _socket_path
 from ._errors import Closed, NoAnswer, NotRunning
 from ._exit_status import _unraised
 from ._feed import _Listener
@@ -232,8 +232,10 @@ class Client:
         return reply
 
     def _is_held(self, request: dict[str, Any]) -> bool:
-        """Whether to wait on for a publish."""
+        """Whether to wait on for a publish, or for a change of many jobs."""
         from . import ANSWER_TIMEOUT  # a program may have set it
+        if request["op"] in ("queue.retry", "queue.cancel", "queue.purge"):
+            return self._timeout == ANSWER_TIMEOUT and _probe(self._path) is not None
         if request["op"] not in _PUBLISH_OPS or request.get("wait") is False or self._timeout != ANSWER_TIMEOUT:
             return False
         return _holds_back(self._path)

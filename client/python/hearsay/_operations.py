@@ -286,7 +286,8 @@ class _Operations:
         await self._call("queue.delete", queue=queue)
 
     async def queue_jobs(self, queue: str, *, state: str | None = None, limit: int = 100) -> list[dict[str, Any]]:
-        """Up to `limit` jobs, without their payloads: all, or those that are "waiting", "delayed" or "failed"."""
+        """Up to `limit` jobs, without their payloads: all, or those that are "waiting", "running", "delayed" or
+        "failed"."""
         jobs: list[dict[str, Any]] = []
         after = None
         while len(jobs) < limit:
@@ -305,7 +306,7 @@ class _Operations:
 
     async def find_job(self, queue: str, job_id: str, *, topic: str | None = None) -> str:
         """The id, for queue_job(), retry_jobs() and cancel_jobs(), of the job that was published with this `job_id`.
-        `topic` is needed if the queue's patterns have a wildcard. Refused (`no_such_message`) if it has no such job."""
+        `topic` is needed if jobs on several topics have the id. Refused (`no_such_message`) if it has no such job."""
         return str((await self._call("queue.find", queue=queue, job_id=job_id, topic=topic))["message"])
 
     async def retry_jobs(self, queue: str, jobs: str | Iterable[str] | None = None, *, now: bool = False) -> int:

@@ -57,6 +57,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     judge_holders();
     has_company_ = others != Others::none || holders_.all.size() > 1;
     database_.set_record(record_.created, record_.deleted);
+    database_.set_max_jobs(record_.max_jobs);
     if (record_.is_keyed) database_.make_keyed();
     replicator_.follow(rosters);
     releases_ = releases_in(rosters, name_);
@@ -408,6 +409,8 @@ void LocalQueue::handle_mail(QueueMail::Incoming mail) {
     }
     if (auto* const result = std::get_if<CommandResult>(&body))
         commands_.handle_result(sender, std::move(*result));
+    if (const auto* const progress = std::get_if<CommandProgress>(&body))
+        commands_.handle_progress(sender, *progress);
     if (const auto* const refused = std::get_if<JobRefused>(&body);
         refused != nullptr && holders_.has_self)
         note_refused(refused->size);

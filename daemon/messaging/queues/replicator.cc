@@ -80,6 +80,7 @@ void Replicator::follow_holders() {
                     .changes = peer.changes,
                     .batches = peer.batches,
                     .early = peer.early,
+                    .older_ids = peer.older_ids,
                     .has_asked = peer.has_asked,
                     .heard_at = now_().monotonic,
                     .comparing_since = now_().monotonic};
@@ -224,7 +225,10 @@ bool Replicator::has_handed_over() const {
     const StoreStatus& status = database_.status();
     return database_.is_known() && !database_.has_failed() && !database_.is_salvaging() &&
            !holders_.has_self && status.counts.jobs() == 0 &&
-           acknowledged(&Peer::changes) >= status.revision;
+           acknowledged(&Peer::changes) >= status.revision &&
+           std::ranges::none_of(peers_, [](const auto& entry) {
+               return entry.second.is_alive && entry.second.older_ids > 0;
+           });
 }
 
 bool Replicator::has_copied(const StoreStatus& status) const {
@@ -307,7 +311,7 @@ void Replicator::serve(const crypto::NodeId& host, Peer& peer, Alarm& alarm) {
     // A holder that asks has been away, so the flood may not bring it the newest batches.
     if (is_awaited || (peer.has_asked && peer.is_holder)) offered_ = database_.status().last_batch;
     const bool has_news = is_awaited || peer.changes < database_.status().revision ||
-                          (peer.is_holder && peer.batches < offered_);
+                          (peer.is_holder && (peer.batches < offered_ || peer.older_ids > 0));
     const bool needs_answer = peer.is_holder && ((is_stopping_ && !peer.has_answered) ||
                                                  is_emptied() || completeness_.is_page_due(host));
     if (peer.serial != 0 ||
@@ -333,10 +337,12 @@ void Replicator::send_page(const crypto::NodeId& host, Peer& peer) {
         goes_unasked = is_of_run(node_.identity().id, epoch_);
     if (!peer.wanted.empty() || goes_unasked) database_.reserve(QueueDatabase::kReadBytesMax);
     const auto read = [begun, changes = peer.changes, batches = peer.batches, wanted = peer.wanted,
-                       goes_unasked, until = peer.is_holder ? offered_ : 0](JobStore& store) {
+                       is_holder = peer.is_holder, older_ids = peer.older_ids, goes_unasked,
+                       until = peer.is_holder ? offered_ : 0](JobStore& store) {
         SyncPage page = begun;
         page.changes = store.changes(changes);
         Sent sent{page.serial, page.changes.end, batches, {}, true};
+        if (is_holder) sent.older_ids = store.add_older_ids(changes, older_ids, page.changes);
         if (page.changes.last_batch > batches)
             sent.early = {changes, page.changes.last_batch, page.changes.end};
         if (!page.changes.is_last) return std::pair(std::move(page), std::move(sent));
@@ -401,7 +407,10 @@ void Replicator::handle_ack(const crypto::NodeId& sender, const SyncAck& ack) {
     peer.serial = 0;
     peer.patience = std::clamp(3 * (now - sent.at), kPatienceMin, kPatienceMax);
     peer.changes = sent.changes_end;
-    peer.next_at = sent.has_more ? now : now + kPause;
+    peer.older_ids = sent.older_ids;
+    // A holder takes its time with old job ids, but a former one may be about to go.
+    const bool has_more = sent.has_more || (sent.older_ids > 0 && !holders_.has_self);
+    peer.next_at = has_more ? now : now + kPause;
     if (!peer.is_holder) return;
     // Later pages are sent again with the first, which must not wait for a pause in publishing.
     if (!peer.early && sent.early && sent.early->end > peer.safe_changes) {

@@ -136,6 +136,7 @@ private:
         bool has_more = false;
         Instant at{};
         std::optional<Early> early{};
+        std::uint64_t older_ids = 0;
         std::size_t bytes = 0;  // of its batches
     };
     // Up to which time a holder has acknowledged this host's batches. Only the time of one batch is
@@ -160,6 +161,7 @@ private:
         std::uint64_t changes = 0;
         std::uint64_t batches = 0;
         std::optional<Early> early{};
+        std::uint64_t older_ids = 0;     // see JobStore::add_older_ids()
         std::uint64_t safe_changes = 0;  // the end of the last Early that was sent again
         Progress progress{};
         std::optional<Instant> silent_from{};  // unless it acknowledges something before

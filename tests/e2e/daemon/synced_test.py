@@ -94,7 +94,8 @@ OPERATIONS = [
 # On a worker's connection. What it says about a job is saved later, and promised to nobody.
 WORKER_OPERATIONS = ["extend", "release", "confirm"]
 QUEUE_OPERATIONS = ["queue.create", "queue.jobs", "queue.retry", "queue.cancel", "queue.purge", "queue.retire",
-                    "queue.set", "queue.pause", "queue.resume", "queue.release", "queue.delete", "queue.find"]
+                    "queue.set", "queue.pause", "queue.resume", "queue.release", "queue.delete", "queue.find",
+                    "queue.keys"]
 # An import stores jobs as a publish does, and a backup promises nothing of the daemon's disk.
 QUEUE_OPERATIONS += ["import.begin", "import.page", "backup.begin", "backup.end"]
 # The loop may wait for the disk only while it has no neighbours.

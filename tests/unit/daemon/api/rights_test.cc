@@ -88,6 +88,7 @@ constexpr RightsRow kRightsRows[] = {
     {"import.page", R"("queue":"q")", {"", "", "", "", "", "", ""}},
     {"queues", "", kAnybody},
     {"queue.jobs", R"("queue":"q")", kAnybody},
+    {"queue.keys", R"("queue":"q")", kAnybody},
     {"queue.find", R"("queue":"q","job_id":"j")", kAnybody},
     {"queue.create", R"("queue":"q")", kAnswerers},
     {"queue.set", R"("queue":"q","attempts":3)", kAdministrators},
