@@ -238,7 +238,7 @@ void list_queues(const Globals& globals, bool is_json) {
     }
     std::fputs(table.empty() ? "" : table.text(globals.paint).c_str(), stdout);
     std::fflush(stdout);
-    if (table.empty()) advise("There is no queue; `hearsay queue create NAME TOPIC` makes one.\n");
+    if (table.empty()) advise("There is no queue; `hearsay queue create NAME` makes one.\n");
     if (reply.is_retired)
         advise(
             "This host is retired, and holds no queue; `hearsay queue retire --undo` ends that.\n");

@@ -172,6 +172,7 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         count(first);
         const OnStored on_stored = std::move(first.on_stored);
         const bool is_enough = holders_.is_single && (holders_.has_self || !first.holders.empty());
+        const bool is_only_here = first.holders.empty();
         const bool is_unordered = first.has_lines && !is_settled(first);
         std::vector<JobId> duplicates = take_duplicates(first);
         drop_twins();
@@ -179,7 +180,8 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";
         on_stored(
-            {copies, copies > 0 ? "" : problem, is_enough, std::move(duplicates), is_unordered});
+            {copies, copies > 0 ? "" : problem, is_enough, std::move(duplicates), is_unordered,
+             is_only_here});
     }
 }
 

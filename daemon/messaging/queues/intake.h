@@ -15,6 +15,7 @@ struct JobCopies {
         false;  // one holder is all that the queue is meant to have, and it has the job
     std::vector<JobId> duplicates = {};  // that were dropped for their ids
     bool is_unordered = false;  // it has keyed jobs, and a holder that serves may lack them
+    bool is_only_here = false;  // no other host has acknowledged it
 };
 
 // Stores this host's own jobs, and waits for a second disk. Keyed jobs also wait until they are

@@ -104,6 +104,8 @@ std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& r
     std::uint64_t since_ms = now.ms;
     if (!record.exists()) {
         record = {std::max(now.ms, record.deleted + 1), record.deleted};
+        if (order.topics.empty())
+            record.topics.emplace_back(std::string(api::kJobTopicPrefix) + order.name, now.ms);
         const Duration since = std::min(order.since.value_or(Duration{}), QueueGroups::kJobTimeMax);
         since_ms -=
             std::min(since_ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));

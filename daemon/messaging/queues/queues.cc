@@ -252,6 +252,9 @@ Rosters DurableQueues::refresh() {
         is_unsaved_ |= entry->outages.follow(*entry->queue, rosters, services_.node.sync().values,
                                              now().monotonic);
     learn_records(rosters);
+    is_host_ephemeral_ = std::ranges::any_of(rosters.keeping.hosts, [&](const auto& host) {
+        return host.id == rosters.snapshot.self && host.is_passing;
+    });
     is_stale_ = false;
     refresh_at_.reset();
     refreshed_at_ = now().monotonic;
@@ -553,10 +556,12 @@ std::optional<ApiError> DurableQueues::subscribe(const WorkRequest& request, Pro
 
 // ---- publishing ---------------------------------------------------------------------------------
 
-bool DurableQueues::takes(std::string_view topic) {
+api::Texts DurableQueues::queues_of(std::string_view topic) {
     if (has_changed_network()) follow_network();
-    return std::ranges::any_of(
-        living_, [&](const Entry* entry) { return jobs_since(entry->record, topic).has_value(); });
+    api::Texts names;
+    for (const Entry* const entry : living_)
+        if (jobs_since(entry->record, topic)) names.push_back(entry->queue->name());
+    return names;
 }
 
 std::uint64_t DurableQueues::job_group_of(std::string_view topic) const {
@@ -580,9 +585,23 @@ std::optional<ApiError> DurableQueues::refuse_topic(const std::string& name,
 std::optional<ApiError> DurableQueues::refuse_job(std::string_view topic, std::size_t size,
                                                   std::uint64_t copies) {
     if (has_stopped_) return error_of(refusals::kLeaving);
-    for (const Entry* const entry : living_)
-        if (jobs_since(entry->record, topic))
-            if (auto error = entry->queue->refuse(size, copies)) return error;
+    for (const Entry* const entry : living_) {
+        if (!jobs_since(entry->record, topic)) continue;
+        LocalQueue& queue = *entry->queue;
+        // Unlike `queue_full`, this is not worth waiting for.
+        if (size > entry->record.max_bytes)
+            return ApiError{"payload_too_large",
+                            "the job is larger than the " +
+                                std::to_string(entry->record.max_bytes) + " bytes that the queue " +
+                                queue.name() + " may hold: see `hearsay queue set --max-bytes`"};
+        const Holders& holders = queue.holders();
+        if (is_host_ephemeral_ && queue.has_company() && holders.are_known &&
+            holders.count_able_others() == 0 && !(holders.is_single && holders.has_self))
+            return ApiError{"busy", "no holder of the queue " + queue.name() +
+                                        " can be reached, and the job would be lost with this "
+                                        "ephemeral host: publish it again later"};
+        if (auto error = queue.refuse(size, copies)) return error;
+    }
     return std::nullopt;
 }
 

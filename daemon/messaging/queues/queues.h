@@ -54,8 +54,10 @@ public:
     // The queue has to exist, and the worker's patterns only filter its jobs.
     std::optional<ApiError> subscribe(const WorkRequest& request, Program& client);
 
-    // Whether a message on this topic is a job.
-    bool takes(std::string_view topic);
+    // The queues in which a message on this topic is a job.
+    api::Texts queues_of(std::string_view topic);
+    // Whether this host has joined with an invitation for ephemeral hosts.
+    bool is_host_ephemeral() const { return is_host_ephemeral_; }
     // See PublishOptions::job_group.
     std::uint64_t job_group_of(std::string_view topic) const;
     // Why it would not be one of that queue.
@@ -172,6 +174,7 @@ private:
     AcceptedBatches accepted_{services_.node};
 
     std::uint64_t last_stamp_ = 0;
+    bool is_host_ephemeral_ = false;
     bool is_stale_ = true;  // values or members have changed
     std::optional<Instant> refresh_at_;
     Instant refreshed_at_{};

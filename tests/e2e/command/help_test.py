@@ -10,7 +10,7 @@ from support.waiting import PATIENCE
 NOTATION = r"\b(U?INT|FLOAT|Excludes|Needs|REQUIRED|Positionals)\b|:\{| in \[|9007199254740992|[A-Z] TEXT\b"
 HINTS = {"pub t x": '"publish"', "sub t": '"subscribe"', "req t": '"ask --one"', "request t": '"ask --one"',
          "reply t": '"answer"', "queue ls": '"queue list"', "queue info mail": '"queue show"',
-         "lpush mail x": "--queue NAME", "queue add mail x": "--queue NAME", "stream ls": '"queue"', "del k": '"unset"',
+         "lpush mail x": '"enqueue', "queue add mail x": '"enqueue', "stream ls": '"queue"', "del k": '"unset"',
          "publish t x --countdown 5": '"--delay"', "set k v --ex 10": '"--for"',
          "queue work mail": "--queue NAME --exec", "queues mail": "hearsay queue show NAME",
          "publish t x --dealy 5s": 'did you mean "--delay"', "publish t --dealy=5s x": 'did you mean "--delay"',

@@ -150,7 +150,7 @@ class Mistakes(Case):
         done = subprocess.run(self.alpha.command_line("publish", "--queue", "mail", "hello"), text=True,
                               stdin=subprocess.DEVNULL, capture_output=True, timeout=PATIENCE, check=False)
         self.assertEqual(done.returncode, 2)
-        self.assertIn("publish TOPIC PAYLOAD --queue NAME", done.stderr)
+        self.assertIn("hearsay enqueue QUEUE PAYLOAD", done.stderr)
 
     def test_no_queue_or_group_gets_a_pattern_that_would_miss_its_jobs(self):
         before = self.settings()

@@ -35,19 +35,17 @@ class KeyVerbs(JobsCase, HandlersCase):
         self.assertEqual(self.publish_lines("3\n2\n1\n", "--job-key", KEY).returncode, 0)
         script = 'n=$(cat); sleep 0.$n; echo "$HEARSAY_JOB_KEY:$n"'
         self.assertEqual(self.work(script, 3, "--exec-jobs", "3"), "".join(f"{KEY}:{n}\n" for n in "321"))
-        self.command("publish", "jobs/a", "0")
-        self.assertEqual(self.work(script, 1), ":0\n")
 
     def test_a_handler_gets_the_key_of_its_job(self):
+        self.command("publish", "jobs/a", "0")
         self.command("queue", "set", "work", "--keyed")
         handlers = self.handlers_at(self.host)
         handlers.write("apply", 'echo "$HEARSAY_JOB_KEY:$(cat)" >> $OUT', 'queue = "work"', topic="jobs/*")
         handlers.begin()
+        eventually(handlers.lines, "the job without a key")
         self.publish_lines("1\n2\n", "--job-key", KEY)
-        eventually(lambda: len(handlers.lines()) == 2, "the keyed jobs")
-        self.command("publish", "jobs/a", "3")
-        eventually(lambda: len(handlers.lines()) == 3, "the job without a key")
-        self.assertEqual(handlers.lines(), [f"{KEY}:1", f"{KEY}:2", ":3"])
+        eventually(lambda: len(handlers.lines()) == 3, "the keyed jobs")
+        self.assertEqual(handlers.lines(), [":0", f"{KEY}:1", f"{KEY}:2"])
 
     def test_a_blocked_key_is_named_with_the_command_that_frees_it(self):
         self.command("queue", "set", "work", "--keyed")

@@ -79,12 +79,12 @@ class Importing(JobsCase):
 
     def test_queues_and_jobs_move_to_a_new_network(self):
         a, b, thief = self.queue_network("a", "b", "thief", max_jobs=500)
-        a.call("queue.set", queue="work", topics=["jobs/*"], attempts=3, max_running=50, max_rate=500.5,
-               keyed=True)
+        a.call("queue.set", queue="work", topics=["jobs/*"], attempts=3, max_running=50, max_rate=500.5)
         publish(a, range(10))
         a.call("publish.sealed", b"10", topic="jobs/a", to=[key_of(b)])
         publish(a, [11], delay=3600)
         publish(thief, [666])
+        a.call("queue.set", queue="work", keyed=True)
         self.await_count([a, b], waiting=12, delayed=1)
         self.assertIn("--queues", a.command("network", "export").stderr)
         exported = a.command("network", "export", "--queues")
@@ -110,7 +110,7 @@ class Importing(JobsCase):
                       new.command("queue", "import", "--yes", a.folder / "backup", check=True).stdout)
         self.await_count([a, b, new], waiting=11, delayed=1, failed=1)
         self.assertEqual(self.imported(b, "--yes", former), {"known": 13})
-        publish(a, [12])
+        publish(a, [12], job_key="k")
         self.assertEqual(b.call("queue.retry", queue="work")["count"], 1)
         worker = self.worker(b)
         self.await_count([b], waiting=0, failed=1)

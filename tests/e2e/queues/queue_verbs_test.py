@@ -170,15 +170,12 @@ class Readme(Typed):
     def test_its_first_commands_lose_no_job_that_waits_beyond_the_lifetime_of_messages(self):
         a, b = self.network_of("a", "b", config='[flood]\nlifetime = "1s"\n')
         lines = next(text for _, text in blocks("README.md", "Three ways to send") if "queue" in text)
-        create, fix_topics, work, publish = lines.splitlines()
+        create, work, publish = lines.splitlines()
         script = b.folder / "resize"
         script.write_text("#!/bin/sh\nsleep 0.5; echo $HEARSAY_ID >> done\n")
         script.chmod(0o755)
         self.finish(b, self.type(b, create), create)
-        self.finish(b, self.type(b, fix_topics), fix_topics)
-        b.command("subscribe", "*", "--queue", "resize", "--timeout", "100ms", "--exec", "true")
-        self.assertEqual(queue_of(b)["topics"], ["jobs/*"])
-        eventually(lambda: queue_of(a).get("topics") == ["jobs/*"], "the queue on a")
+        eventually(lambda: queue_of(a), "the queue on a")
         self.type(b, work)
         eventually(lambda: queue_of(a).get("workers") == 1, "the worker")
         self.finish(a, self.type(a, f"set -e; for n in $(seq 24); do\n{publish}\ndone"), publish)

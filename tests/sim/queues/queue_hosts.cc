@@ -147,7 +147,7 @@ std::string QueueHosts::enqueue(std::size_t host, Job job) {
     Daemon* const daemon = hosts_[host].daemon.get();
     if (daemon == nullptr || network_.node(host).is_paused) return "unreachable";
     host::DurableQueues& all = daemon->messaging().queues();
-    if (!all.takes(job.topic)) return "no_queue";
+    if (all.queues_of(job.topic).empty()) return "no_queue";
     if (const auto error = all.refuse_job(job.topic, payload_of(jobs.size(), job).size(), 1))
         return std::string(error->code);
     const bool has_key = !job.job_key.empty();
