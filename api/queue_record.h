@@ -108,6 +108,8 @@ struct HolderState {
     std::uint64_t running = 0;
     std::uint64_t refused_size = 0;                // of the last job that the queue had no room for
     std::optional<std::uint64_t> open_bytes = {};  // without the done jobs in its batches
+    // The living holders that lack batches of this one, and for how many whole seconds, up to 5.
+    Entries<std::uint64_t> lags = {};
 
     static void fields(auto& field, auto& self) {
         field.required("counts", self.counts);
@@ -119,6 +121,7 @@ struct HolderState {
         field.sparse("running", self.running);
         field.sparse("refused", self.refused_size);
         field.sparse("open_bytes", self.open_bytes);
+        field.sparse("lags", self.lags);
     }
 };
 

@@ -17,12 +17,15 @@ struct QueueHolder {
     // "ok", "filling" (it lacks jobs that others have), "offline", or "failing" with a `problem`.
     std::string state;
     std::string problem = {};  // also beside another state, as after a damaged database
+    // An "ok" holder has acknowledged every job that is older than this. 0: it has them all.
+    Duration lag{};
 
     static void fields(auto& field, auto& self) {
         field.required("id", self.id);
         field.required("label", self.label);
         field.required("state", self.state);
         field.sparse("problem", self.problem);
+        field.sparse("lag", self.lag);
     }
 };
 
@@ -124,6 +127,7 @@ struct Queue {
     Duration expires{};             // 0: never
     // Why the workers of this host leave the backlog alone for now.
     std::string withheld_here = {};
+    bool is_copy_slow = false;  // a publisher here waits for it; only Status::waiting tells that
     // Jobs that were done on any host since this daemon started. Unlike `counts`, it never falls.
     std::uint64_t done_total = 0;
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once

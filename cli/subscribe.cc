@@ -316,8 +316,12 @@ std::uint32_t lease_argument(const char* option, const std::string& text) {
 
 hearsay_queue_options worker_options(const SubscribeOptions& options) {
     const std::string& wait = options.cut_off_wait;
+    // The library takes 0 for the default, so no wait is its shortest one.
+    const std::uint32_t wait_ms_min = wait.empty() ? 0 : 1;
     return {0, group_options(options), lease_argument("--grace", options.grace),
-            config::is_forever(wait) ? HEARSAY_FOREVER : lease_argument("--cut-off-wait", wait)};
+            config::is_forever(wait)
+                ? HEARSAY_FOREVER
+                : std::max(lease_argument("--cut-off-wait", wait), wait_ms_min)};
 }
 
 // A worker whose host cannot tell yet whether the queue exists has no connection. It must not end
@@ -361,8 +365,8 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
                  "on other hosts (default: 0s)")
         ->needs("--queue");
     add_duration(verb, "--cut-off-wait", options.cut_off_wait,
-                 "After losing contact with the queue's other hosts, take only locally published "
-                 "jobs for this long (default: 0s)")
+                 "After suddenly losing contact with most hosts, take only locally published "
+                 "jobs for this long (default: 5min)")
         ->type_name("DURATION|forever")
         ->needs("--queue");
     verb.add_option(

@@ -563,8 +563,8 @@ typedef struct hearsay_queue_options {
     size_t size; /* sizeof(hearsay_queue_options), so that members can be added */
     hearsay_group_options options;
     uint32_t grace_ms; /* if this host vanishes, the others leave its jobs alone so long */
-    uint32_t
-        cut_off_wait_ms; /* if it is suddenly alone, it leaves the backlog; or HEARSAY_FOREVER */
+    /* A host that is cut off leaves the backlog alone so long. 0: 5 minutes; or HEARSAY_FOREVER. */
+    uint32_t cut_off_wait_ms;
 } hearsay_queue_options;
 
 /* hearsay_join_queue() with further options. */

@@ -136,7 +136,7 @@ export interface WorkOptions extends Abortable {
 export interface QueueWorkOptions extends WorkOptions {
   /** How long other hosts leave this worker's jobs alone if its host vanishes. */
   graceMs?: number;
-  /** How long the worker leaves the shared backlog alone if its host is suddenly cut off. It can be Infinity. */
+  /** How long the worker leaves the shared backlog alone if its host is cut off: five minutes, or up to Infinity. */
   cutOffWaitMs?: number;
 }
 

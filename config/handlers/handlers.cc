@@ -244,6 +244,9 @@ private:
         } else if (key == "grace" || key == "cut_off_wait") {
             take_duration(value, key == "grace" ? handler.grace : handler.cut_off_wait, {},
                           kLeaseTimeMax);
+            // The library takes 0 for the default, so no wait is its shortest one.
+            if (key == "cut_off_wait" && handler.cut_off_wait == Duration{})
+                handler.cut_off_wait = std::chrono::milliseconds(1);
         } else if (key == "final_exit_code") {
             if (value.type != ValueType::integer || value.integer < 1 || value.integer > 255)
                 return refuse(value, "expected 1 to 255 without quotes, found " + describe(value));

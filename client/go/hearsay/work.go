@@ -51,11 +51,12 @@ type WorkOptions struct {
 	// OnGap must not block, but may call Close. By default gaps are logged. A queue has none.
 	OnGap func(Gap)
 
-	// These two are for queues, and off by default. docs/use/LEASES.md explains them.
+	// These two are for queues. docs/use/LEASES.md explains them.
 
 	// Grace is how long other hosts leave this worker's jobs alone if its host vanishes.
 	Grace time.Duration
 	// CutOffWait is how long the worker leaves the shared backlog alone if its host is suddenly cut off.
+	// Zero means five minutes.
 	CutOffWait time.Duration
 }
 

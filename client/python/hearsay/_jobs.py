@@ -229,7 +229,7 @@ def jobs(*topics: str, group: str | None = None, queue: str | None = None, limit
     daemon is restarted, and keeps the jobs of a queue meanwhile.
 
     If this host vanishes, the others leave its jobs of a queue alone for `grace` seconds. If it is suddenly cut off
-    from all others, this worker leaves their shared backlog alone for `cut_off_wait` seconds, which may be math.inf.
+    from most others, this worker leaves the backlog alone for `cut_off_wait` seconds: 300 by default, or math.inf.
     """
     worker = Jobs(_join_request(topics, group, queue, limit, timeout=timeout, attempts=attempts, since=since,
                                 grace=grace, cut_off_wait=cut_off_wait), path, run_max)

@@ -109,6 +109,9 @@ void answer_status(const ApiCall& to) {
     status.local_use = context.use.counts;
     status.groups = context.use.groups(true);
     status.queues = visible_queues(to);
+    // A publisher that finds no reason here takes the daemon for hung.
+    if (!status.waiting.reason && std::ranges::any_of(status.queues, &api::Queue::is_copy_slow))
+        status.waiting.reason = "large";
     status.components = listed_components(components);
     status.work = context.use.work(to.caller);
     status.drain = context.use.drain(to.caller);

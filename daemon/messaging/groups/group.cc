@@ -30,6 +30,7 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     std::optional<GroupUpdate> update = decode_update(bytes);
     if (!update || update->sender == view_.self()) return;
     view_.note_update(*update, now.monotonic);
+    contact_.note_update(update->sender, now.monotonic);
     doubt_until_.ms = std::max(doubt_until_.ms, std::min(update->doubt_ms, now.wall.ms));
     if (!update->cut.empty() && !jobs_.is_durable()) told_cuts.push_back(std::move(update->cut));
     const bool is_old = update->is_farewell && !view_.contains(update->sender);
@@ -55,7 +56,6 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     for (const GroupUpdate::Answer& answer : update->answers) {
         if (answer.member != view_.self()) continue;
         unanswered_since_.reset();
-        if (echo_ && answer.serial >= echo_->serial) echo_->has_come = true;
         if (answer.serial == claim_serial_) handle_answer(now);
     }
     // A claim may arrive before the value of its host, and then waits for that.
@@ -117,14 +117,13 @@ bool Group::follow_view(Now now) {
     if (!change.has_changed) return was_paused;
     is_snapshot_due_ |= change.has_new_hosts;
     if (change.has_new_hosts && view_.members().size() > 1) jobs_.reopen_provisional(now);
-    cut_off_.follow(view_, change, now);
     // Every member does this before its marker, so the coordinator learns of them in time.
     if (!change.failed.empty() && view_.contains(view_.self()))
         for (auto& [id, job] : jobs_.open())
             if (job.lease && job.lease->grace_ms > 0 && job.state.status == JobStatus::held &&
                 !view_.contains(job.state.holder))
                 take_from_failed_host(job, now);
-    echo_.reset();
+    contact_ = {};
     is_marker_due_ = may_have_orphans_ = true;
     limits_.forget_turns();
     std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
@@ -237,6 +236,7 @@ void Group::answer_claims(std::uint64_t last_turn, Now now) {
             wake_at(until);
             continue;
         }
+        if (awaits_contact(pending.claims, now)) continue;
         next_.answers.push_back({member, pending.serial});
         grant_claims(pending.claims, member, now);
         pending_.erase(member);
@@ -317,7 +317,7 @@ void Group::claim_jobs(Now now) {
     if (view_.coordinator() == view_.self()) {
         if (!view_.may_grant() || !jobs_.granted.empty() || room_to_grant(now) == 0) return;
         const std::vector<JobClaim> claims = make_claims(0, now);
-        if (awaits_echo(!claims.empty(), now)) return;
+        if (awaits_contact(claims, now)) return;
         grant_claims(claims, view_.self(), now);
         // What could not be handed out has gone back, and makes room for the next.
         if (!jobs_.granted.empty()) wake_at(now.monotonic);
@@ -332,23 +332,21 @@ void Group::claim_jobs(Now now) {
     if (claim_at_ > now.monotonic) wake_at(claim_at_);
 }
 
-// It takes two seconds to notice that this host is cut off, in which its workers could fail the
-// whole backlog. So the coordinator, like any other host, hears from another before it takes jobs.
-bool Group::awaits_echo(bool has_claims, Now now) {
-    if (!has_claims || (echo_ && echo_->has_come) || view_.members().size() == 1 ||
-        !workers_.has_cut_off_wait() ||
-        view_.members().size() + cut_off_.lost().size() <= CutOff::kLostMin ||
-        view_.witnesses().empty()) {
-        echo_.reset();
+bool Group::awaits_contact(const std::vector<JobClaim>& claims, Now now) {
+    const auto is_new = [&](const JobClaim& claim) {
+        const Job* const oldest =
+            claim.candidates.empty() ? nullptr : jobs_.find(claim.candidates.front().first);
+        const std::uint64_t created_ms = oldest == nullptr ? 0 : oldest->message.created_ms;
+        return std::max(created_ms, now.wall.ms) - std::min(created_ms, now.wall.ms) <
+               whole_ms(ContactCheck::kNewFor);
+    };
+    if (!cut_off_.is_possible() || !workers_.has_cut_off_wait() ||
+        std::ranges::all_of(claims, is_new))
         return false;
-    }
-    if (!echo_) echo_ = Echo{serial_ + 1, now.monotonic};
-    if (now.monotonic >= echo_->ask_at) {
-        next_.echo_from = view_.witnesses();
-        echo_->ask_at = now.monotonic + kClaimAgainAfter;
-    }
-    wake_at(echo_->ask_at);
-    return now.monotonic < echo_->asked_at + kSilenceMax;
+    ContactCheck::Verdict verdict = contact_.check(view_, now.monotonic);
+    if (!verdict.to_ask.empty()) next_.echo_from = std::move(verdict.to_ask);
+    wake_at(verdict.ask_again_at);
+    return !verdict.is_in_touch;
 }
 
 Instant Group::claimable_at(const Job& job, bool is_preferred, Now now) const {

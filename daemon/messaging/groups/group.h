@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "daemon/messaging/groups/contact_check.h"
 #include "daemon/messaging/groups/cut_off.h"
 #include "daemon/messaging/groups/grant_limits.h"
 #include "daemon/messaging/groups/group_cut.h"
@@ -128,7 +129,7 @@ private:
     std::vector<JobClaim> make_claims(std::uint64_t spare, Now now);
     Instant claimable_at(const Job& job, bool is_preferred, Now now) const;
     bool is_least_busy_for(const Job& job) const;
-    bool awaits_echo(bool has_claims, Now now);
+    bool awaits_contact(const std::vector<JobClaim>& claims, Now now);
     void handle_answer(Now now);
     void tell(Now now);
     void queue_update(const std::vector<crypto::NodeId>& to, Now now);
@@ -154,13 +155,7 @@ private:
     // As the coordinator.
     std::map<MemberId, PendingClaims> pending_;
     bool may_have_orphans_ = false;
-    struct Echo {
-        std::uint64_t serial = 0;  // of the first update that can have asked for it
-        Instant asked_at;
-        Instant ask_at{};
-        bool has_come = false;
-    };
-    std::optional<Echo> echo_;
+    ContactCheck contact_;
 
     // As a claimant, with one update of claims under way at a time.
     std::uint64_t claim_serial_ = 0;  // 0: none is

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/cut_off.h"
+
 namespace hearsay::host {
 
 std::optional<ApiError> WorkerConnections::refuse(const WorkRequest& request,
@@ -23,7 +25,10 @@ void WorkerConnections::add(const WorkRequest& request, Program& client, LocalMe
                             JobSource& source, bool is_unsaved) {
     const auto [entry, is_new] = workers_.try_emplace(&client, client, member, source);
     WorkerConnection& worker = entry->second;
-    if (is_new && request.group.is_queue) worker.options.attempts = kQueueAttempts;
+    if (is_new && request.group.is_queue) {
+        worker.options.attempts = kQueueAttempts;
+        worker.options.cut_off_wait = api::kCutOffWait;
+    }
     add_patterns(worker.topics, request.topics);
     if (request.topics.empty()) worker.takes_all = worker.topics.add("*");
     WorkerOptions& options = worker.options;
