@@ -122,9 +122,8 @@ struct Queue {
     std::uint64_t copies = 0;
     std::uint64_t copies_wanted = 0;
     bool is_paused = false;
-    bool has_fixed_topics = false;  // they were set, so no worker adds any
-    std::uint64_t attempts = 0;     // 0: each worker has its own limit
-    Duration expires{};             // 0: never
+    std::uint64_t attempts = 0;  // 0: each worker has its own limit
+    Duration expires{};          // 0: never
     // Why the workers of this host leave the backlog alone for now.
     std::string withheld_here = {};
     bool is_copy_slow = false;  // a publisher here waits for it; only Status::waiting tells that
@@ -157,7 +156,6 @@ struct Queue {
         field.required("copies", self.copies);
         field.required("copies_wanted", self.copies_wanted);
         field.sparse("paused", self.is_paused);
-        field.sparse("fixed_topics", self.has_fixed_topics);
         field.sparse("attempts", self.attempts);
         field.sparse("expires", self.expires);
         field.sparse("withheld_here", self.withheld_here);

@@ -29,7 +29,7 @@ std::string comment_on(const api::ListedHost& host) {
 std::string table_of_queue(const api::Queue& queue) {
     std::string text = "\n";
     if (queue.has_named_holders) {
-        std::string command = "hearsay queue create " + printable(queue.name);
+        std::string command = "hearsay queue set " + printable(queue.name);
         for (const api::QueueHolder& holder : queue.holders)
             command += " --holder " + printable(holder.label);
         const std::string advice =
@@ -40,8 +40,8 @@ std::string table_of_queue(const api::Queue& queue) {
     const auto expires = std::chrono::ceil<std::chrono::seconds>(queue.expires).count();
     return text + config::to_text(config::NetworkPlan::Queue{
                       queue.name, queue.topics, queue.max_jobs, queue.max_bytes, queue.attempts,
-                      static_cast<std::uint64_t>(expires), queue.has_fixed_topics, queue.is_paused,
-                      queue.max_running, queue.max_rate.per_day, queue.is_keyed});
+                      static_cast<std::uint64_t>(expires), queue.is_paused, queue.max_running,
+                      queue.max_rate.per_day, queue.is_keyed});
 }
 
 std::string how_to_bring_jobs() {

@@ -119,6 +119,8 @@ Json settings_of(const QueueOptions& options) {
         request["max_bytes"] = *bytes;
     }
     if (options.is_keyed) request["keyed"] = true;
+    if (!options.holders.empty() || options.has_automatic_holders)
+        request["holders"] = options.holders;
     if (options.max_running) request["max_running"] = *options.max_running;
     if (options.max_rate) request["max_rate"] = rate_argument(*options.max_rate).per_second();
     return request;
@@ -128,8 +130,6 @@ void create_queue(const Globals& globals, const QueueOptions& options) {
     Json request = settings_of(options);
     if (!options.since.empty())
         request["since"] = seconds_in(ago_argument("--since", options.since));
-    if (!options.holders.empty() || options.has_automatic_holders)
-        request["holders"] = options.holders;
     const Json reply = Visit(globals).ask("queue.create", request);
     if (options.is_json) print_json(reply);
 }
@@ -158,7 +158,7 @@ void set_queue(const Globals& globals, const QueueOptions& options) {
     if (request.size() == 1)
         throw Stop{kExitUsage,
                    "nothing to set: give patterns, --attempts, --max-jobs, --max-bytes, "
-                   "--max-running, --max-rate, --keyed or --expires"};
+                   "--max-running, --max-rate, --keyed, --expires or --holder"};
     Visit visit(globals);
     if (!options.topics.empty() && !options.is_sure) refuse_dropping_patterns(visit, options);
     const Json reply = visit.ask("queue.set", request);
@@ -447,29 +447,8 @@ void add_limit_options(const QueueVerb& verb) {
         "Delete the queue once it has had no jobs and no workers for this long (default: never)");
 }
 
-void add_set_options(const QueueVerb& verb) {
+void add_holder_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
-    app.add_option("TOPIC", options.topics,
-                   "Replace the queue's topics by these, to which workers then add none; * matches "
-                   "any characters (quote it)");
-    app.add_option("--attempts", options.attempts,
-                   "Mark a job as failed after N attempts; 0 uses each worker's limit")
-        ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{UINT32_MAX}))
-        ->type_name("N");
-    add_limit_options(verb);
-    app.add_flag("--yes", options.is_sure, "Confirm that the queue stops taking some topics");
-}
-
-void add_create_options(const QueueVerb& verb) {
-    auto& [app, options] = verb;
-    app.add_option("TOPIC", options.topics,
-                   "Topics whose messages become jobs, added to those that the queue has; * "
-                   "matches any characters (quote it)");
-    add_duration(
-        app, "--since", options.since,
-        "Fill a new queue with the stored messages from this long ago, or from this time, onwards")
-        ->type_name("DURATION|TIME");
-    add_limit_options(verb);
     app.add_option("--holder", options.holders,
                    "Store the queue's jobs on HOST; repeat the option for up to 5 hosts (default: "
                    "chosen automatically)")
@@ -479,6 +458,31 @@ void add_create_options(const QueueVerb& verb) {
     app.add_flag("--auto-holders", options.has_automatic_holders,
                  "Undo --holder: choose the hosts that store the jobs automatically")
         ->excludes("--holder");
+}
+
+void add_set_options(const QueueVerb& verb) {
+    auto& [app, options] = verb;
+    app.add_option("TOPIC", options.topics,
+                   "Replace the queue's topics by these; * matches any characters (quote it)");
+    app.add_option("--attempts", options.attempts,
+                   "Mark a job as failed after N attempts; 0 uses each worker's limit")
+        ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{UINT32_MAX}))
+        ->type_name("N");
+    add_limit_options(verb);
+    add_holder_options(verb);
+    app.add_flag("--yes", options.is_sure, "Confirm that the queue stops taking some topics");
+}
+
+void add_create_options(const QueueVerb& verb) {
+    auto& [app, options] = verb;
+    app.add_option("TOPIC", options.topics,
+                   "Topics whose messages become jobs; * matches any characters (quote it)");
+    add_duration(
+        app, "--since", options.since,
+        "Fill a new queue with the stored messages from this long ago, or from this time, onwards")
+        ->type_name("DURATION|TIME");
+    add_limit_options(verb);
+    add_holder_options(verb);
 }
 
 }  // namespace
@@ -495,9 +499,9 @@ void add_queue(CLI::App& app, Globals& globals) {
     add_show_options(
         add("show", "Show a queue and its jobs, or one job", show_queue_or_job).named());
     add_create_options(
-        add("create", "Create a queue, or change its topics, limits or holders", create_queue)
+        add("create", "Create a queue, unless it exists with the same settings", create_queue)
             .named());
-    add_set_options(add("set", "Replace a queue's topics, attempts or limits", set_queue).named());
+    add_set_options(add("set", "Replace a queue's topics, limits or holders", set_queue).named());
     add("pause", "Stop starting a queue's jobs; it still accepts new ones", pause_queue).named();
     add("resume", "Start the jobs of a paused queue again", resume_queue).named();
     const QueueVerb deleting = add("delete", "Delete a queue on all hosts", delete_queue).named();

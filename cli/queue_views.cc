@@ -91,8 +91,7 @@ void print_queue_counts(const api::Queue& queue, const api::QueueCounts& counts)
 
 void print_queue(const api::Queue& queue) {
     print_detail("Queue", printable(queue.name));
-    print_detail("Topics",
-                 all_of(queue.topics) + (queue.has_fixed_topics ? "; workers add none" : ""));
+    print_detail("Topics", all_of(queue.topics));
     if (queue.is_paused) print_detail("Paused", "until `hearsay queue resume`");
     if (queue.attempts > 0) print_detail("Attempts", std::to_string(queue.attempts));
     print_detail("Limits", limits_text(queue));

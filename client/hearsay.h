@@ -518,7 +518,7 @@ typedef struct hearsay_group_options {
     uint32_t limit;      /* of unconfirmed jobs, up to 8192; 0: one at a time */
     uint32_t timeout_ms; /* to confirm a job, from when the daemon sends it; 0: 30 seconds */
     uint32_t attempts;   /* then a job has failed; 0: five, in a queue 35 */
-    uint32_t since_ms;   /* a new one begins with what came in so many milliseconds; 0: now */
+    uint32_t since_ms;   /* a new group begins with what came in so many milliseconds; 0: now */
 } hearsay_group_options;
 
 /* Makes this handle a worker of a queue group: each message of these topics is a job for one of the
@@ -541,9 +541,9 @@ hearsay_code hearsay_join_group(hearsay_client* handle, const char* group,
  *
  *     hearsay_join_queue(client, "resize", NULL, 0, NULL);
  *
- * That joins an existing queue, and changes nothing. With topics it creates the queue, or adds them
- * to it, if need be. A job that hearsay_next() has not given out goes back when the queue is
- * paused, the job is cancelled or the host drains.
+ * The queue has to exist (`hearsay queue create`). With topics, the worker takes only their jobs.
+ * A job that hearsay_next() has not given out goes back when the queue is paused, the job is
+ * cancelled or the host drains.
  *
  * A job that has run out of attempts is kept as failed, and none expires unless its publisher says
  * so. If the host has just started and cannot tell yet whether the queue exists, this succeeds with

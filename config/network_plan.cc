@@ -109,6 +109,7 @@ private:
         return per_day ? *per_day : 0;
     }
 
+    // The exports of 0.6.0 have "fixed_topics", which now holds for every queue.
     void read_queue(const Value& table) {
         check_keys(table, {"name", "topics", "max_jobs", "max_bytes", "attempts", "expires_seconds",
                            "fixed_topics", "paused", "max_running", "max_rate", "keyed"});
@@ -121,7 +122,6 @@ private:
                                  number("max_bytes"),
                                  number("attempts"),
                                  number("expires_seconds"),
-                                 value_at(table, "fixed_topics", ValueType::boolean).flag,
                                  value_at(table, "paused", ValueType::boolean).flag,
                                  number("max_running"),
                                  rate_at(table, "max_rate"),
@@ -186,7 +186,6 @@ std::string to_text(const NetworkPlan::Queue& queue) {
            (queue.max_rate_per_day == 0
                 ? ""
                 : "max_rate = " + toml_string(format_job_rate(queue.max_rate_per_day)) + "\n") +
-           (queue.has_fixed_topics ? "fixed_topics = true\n" : "") +
            (queue.is_keyed ? "keyed = true\n" : "") + (queue.is_paused ? "paused = true\n" : "");
 }
 

@@ -30,7 +30,6 @@ struct NetworkPlan {
         std::uint64_t max_bytes = 0;
         std::uint64_t attempts = 0;
         std::uint64_t expires_seconds = 0;
-        bool has_fixed_topics = false;
         bool is_paused = false;
         std::uint64_t max_running = 0;
         std::uint64_t max_rate_per_day = 0;

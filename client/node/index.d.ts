@@ -126,7 +126,7 @@ export interface WorkOptions extends Abortable {
   attempts?: number;
   /** The pause after a failed attempt. The default is 1,000, which a queue doubles each time, up to an hour. */
   retryDelayMs?: number;
-  /** A new queue or group begins with what this host has received in that time. */
+  /** A new group begins with what this host has received in that time. */
   sinceMs?: number;
   /** Called in place of the warning. What it throws ends the worker. A queue has no gaps. */
   onGap?: (gap: Gap) => void;
@@ -330,7 +330,7 @@ export interface QueueOptions extends Abortable {
 }
 
 /** What is left out stays as it is. */
-export interface QueueSettings extends Pick<QueueOptions, Exclude<keyof QueueOptions, "holders" | "sinceMs">> {
+export interface QueueSettings extends Pick<QueueOptions, Exclude<keyof QueueOptions, "sinceMs">> {
   /** They replace those that the queue has. */
   topics?: string | string[];
   /** It takes the place of the workers' own; 0 lets them decide again. */
@@ -376,7 +376,7 @@ export interface Queues {
    * confirmed when its handler returns. What that throws is a warning and a failed attempt.
    */
   work(queue: string, handler: (job: Job) => unknown, options?: QueueWorkOptions): Promise<Worker>;
-  /** With topics, it creates or widens the queue if need be. */
+  /** With topics, it takes only their jobs. */
   work(queue: string, topics: string | string[], handler: (job: Job) => unknown,
     options?: QueueWorkOptions): Promise<Worker>;
   /** Stores a job in this queue, or rejects. */
@@ -384,9 +384,9 @@ export interface Queues {
   /** Stores a job on a topic that the queue's patterns match. */
   enqueue(queue: string, topic: string, payload: Payload, options?: PublishOptions): Promise<Enqueued>;
   list(options?: Abortable): Promise<Queue[]>;
-  /** Creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics. */
+  /** Creates a queue. One that exists is left alone; with other topics or options, that is the error `queue_exists`. */
   create(queue: string, topics?: string | string[], options?: QueueOptions): Promise<void>;
-  /** Changes a queue. No worker changes what was set so. */
+  /** Changes a queue. */
   set(queue: string, settings: QueueSettings): Promise<void>;
   /** Keeps further jobs from starting, also over restarts. Publishing goes on. */
   pause(queue: string, options?: Abortable): Promise<void>;

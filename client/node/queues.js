@@ -11,13 +11,14 @@ const { Worker } = require("./worker");
  */
 
 /** Both create() and set() take these. */
-const SHARED_SETTINGS = ["maxJobs", "maxBytes", "maxRunning", "maxRate", "keyed"];
+const SHARED_SETTINGS = ["maxJobs", "maxBytes", "maxRunning", "maxRate", "keyed", "holders"];
 
 /** @param {import("./index").QueueOptions} settings */
-function sharedKeysOf({ maxJobs, maxBytes, maxRunning, maxRate, keyed }) {
+function sharedKeysOf({ maxJobs, maxBytes, maxRunning, maxRate, keyed, holders }) {
   // JSON would turn Infinity into null, which leaves the limit as it is.
   const limit = (/** @type {number | undefined} */ value) => (value === Infinity ? 0 : value);
-  return { max_jobs: maxJobs, max_bytes: maxBytes, max_running: limit(maxRunning), max_rate: limit(maxRate), keyed };
+  const limits = { max_jobs: maxJobs, max_bytes: maxBytes, max_running: limit(maxRunning), max_rate: limit(maxRate) };
+  return { ...limits, keyed, holders };
 }
 
 /**
@@ -45,9 +46,9 @@ function queuesOf(client, context, publish) {
     },
     list: async (options) => (await client.call("queues", {}, options)).queues,
     async create(queue, topics, options = {}) {
-      checkOptions(options, ...SHARED_SETTINGS, "holders", "sinceMs", "signal");
-      const { holders, sinceMs, signal } = options;
-      const keys = { ...sharedKeysOf(options), holders, since: seconds(sinceMs) };
+      checkOptions(options, ...SHARED_SETTINGS, "sinceMs", "signal");
+      const { sinceMs, signal } = options;
+      const keys = { ...sharedKeysOf(options), since: seconds(sinceMs) };
       await client.call("queue.create", { queue, topics: topics && [topics].flat(), ...keys }, { signal });
     },
     async set(queue, settings) {

@@ -240,7 +240,7 @@ void Conversation::advance() {
         const ApiReader::Step step =
             parked_ ? *std::exchange(parked_, std::nullopt) : reader_.next();
         awaited_memory_ = 0;
-        if (must_wait_for_disk(step) || delay_if_early_watch(step) ||
+        if (must_wait_for_disk(step) || delay_if_early(step) ||
             delay_if_early_publish(step) || must_wait_for_memory(step)) {
             parked_ = step;
             continue;
@@ -271,11 +271,15 @@ bool Conversation::must_wait_for_disk(ApiReader::Step step) const {
 
 // Later requests wait behind it, to keep their order. A connection is delayed only once, since its
 // channels may have thousands of watches.
-bool Conversation::delay_if_early_watch(ApiReader::Step step) {
+bool Conversation::delay_if_early(ApiReader::Step step) {
     if (step != ApiReader::Step::request || was_delayed_) return false;
     const ApiRequest& request = reader_.request();
-    was_delayed_ = request.op->right == ApiRight::get && request.value_or("watch", false) &&
-                   !request.value_or("sync", false) && hub_.values().delay_until_synced(output_);
+    const bool is_watch = request.op->right == ApiRight::get && request.value_or("watch", false) &&
+                          !request.value_or("sync", false);
+    // The network may have that queue with other settings, which a second record would merge with.
+    const bool is_new_queue = request.op->right == ApiRight::create &&
+                              !hub_.queues().exists(request.value_or("queue", std::string()));
+    was_delayed_ = (is_watch || is_new_queue) && hub_.values().delay_until_synced(output_);
     return was_delayed_;
 }
 

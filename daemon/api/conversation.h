@@ -97,7 +97,7 @@ private:
     // Makes the channel of the request the current one. False: the request has been refused.
     bool choose_channel(const ApiRequest& request);
     bool must_wait_for_disk(ApiReader::Step step) const;
-    bool delay_if_early_watch(ApiReader::Step step);
+    bool delay_if_early(ApiReader::Step step);
     bool delay_if_early_publish(ApiReader::Step step);
     bool must_wait_for_memory(ApiReader::Step step);
     void handle_request();

@@ -15,7 +15,6 @@ foreach(NAME native forwarded python_client_calls python_jobs python_leases pyth
     python_threads lost_posts example runbook socket_io)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()
-hearsay_script(libraries_duplicate_queue "libraries;later" duplicate_queue_test.py)
 hearsay_script(libraries_recall "libraries;later" recall_test.py Daemon Libraries Commands)
 hearsay_script(libraries_recall_celery "libraries;later" recall_test.py Celery)
 hearsay_script(libraries_hung_workers "libraries;later" hung_workers_test.py InQueue Celery)

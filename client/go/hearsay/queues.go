@@ -30,11 +30,11 @@ func (c *Client) Queues(ctx context.Context) ([]Queue, error) {
 	return reply.Queues, err
 }
 
-// QueueOptions configures CreateQueue. What is left out stays as it is.
+// QueueOptions configures CreateQueue.
 type QueueOptions struct {
 	// MaxJobs and MaxBytes bound the queue. The defaults are ten million and 10 GiB.
 	MaxJobs, MaxBytes int64
-	// Holders names the hosts that store it. An empty list that is not nil makes the choice automatic.
+	// Holders names the hosts that store it. By default they are chosen automatically.
 	Holders []string
 	// Since makes a new queue begin with the messages of that time.
 	Since time.Duration
@@ -45,7 +45,8 @@ type QueueOptions struct {
 	Keyed bool
 }
 
-// CreateQueue creates a queue, which keeps jobs before it has a worker, or changes it and adds the topics.
+// CreateQueue creates a queue. If it exists with these topics and options, nothing happens. With
+// others, the error has the code "queue_exists": use SetQueue.
 func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string, options *QueueOptions) error {
 	o := orZero(options)
 	r := request{"queue": queue, "topics": topics, "holders": o.Holders} // null counts as left out
@@ -70,11 +71,16 @@ type QueueSettings struct {
 	MaxRate    float64
 	// Keyed lets the queue take jobs with a JobKey. It cannot be undone.
 	Keyed bool
+	// Holders names the hosts that store it. An empty list that is not nil makes the choice automatic.
+	Holders []string
 }
 
-// SetQueue changes a queue. No worker changes what was set so.
+// SetQueue changes a queue.
 func (c *Client) SetQueue(ctx context.Context, queue string, settings QueueSettings) error {
 	r := request{"queue": queue, "topics": settings.Topics}
+	if settings.Holders != nil {
+		r["holders"] = settings.Holders
+	}
 	setLimit(r, "attempts", settings.Attempts)
 	setNonZero(r, "max_jobs", settings.MaxJobs)
 	setNonZero(r, "max_bytes", settings.MaxBytes)

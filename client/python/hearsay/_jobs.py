@@ -217,15 +217,15 @@ def jobs(*topics: str, group: str | None = None, queue: str | None = None, limit
     """Works on a durable `queue`, which keeps each job on disk until it is done, or in a `group`, which has it for the
     message's lifetime. Each job goes to one worker on any host.
 
-    jobs(queue="billing") serves a queue that exists, and changes nothing of it. With topics it takes only their jobs,
-    and creates the queue or adds them to it, so a mistyped name makes a second queue. A group needs topics.
+    jobs(queue="billing") serves a queue, which has to exist: see Client.create_queue(). With topics it takes only
+    their jobs. A group needs topics.
 
     This worker holds up to `limit` unconfirmed jobs. One that it has not confirmed within `timeout` seconds (30),
     the time in which it waited here included, goes to another worker. A thread extends that time while the job runs,
     for up to `run_max` seconds: an hour in a queue, and 0 in a group. Then the job is `cancelled`.
 
     A job has failed after so many `attempts` (35 in a queue, 5 in a group); the log says so, as it does of gaps and
-    expired jobs. A new queue or group begins now, or `since` so many seconds ago. The worker joins again when the
+    expired jobs. A new group begins now, or `since` so many seconds ago. The worker joins again when the
     daemon is restarted, and keeps the jobs of a queue meanwhile.
 
     If this host vanishes, the others leave its jobs of a queue alone for `grace` seconds. If it is suddenly cut off

@@ -257,21 +257,24 @@ class _Operations:
                            max_bytes: int | None = None, holders: str | Iterable[str] | None = None,
                            expires: Duration | None = None, max_running: int | None = None,
                            max_rate: float | None = None, keyed: bool | None = None) -> None:
-        """Creates a queue before it has a worker, or changes it; topics are only ever added. `holders` names the
-        hosts that store it, and an empty list makes that choice automatic again. With `expires` it is deleted once it
-        has been empty and unused for so many seconds. `max_running`, `max_rate` and `keyed` are as in set_queue()."""
+        """Creates a queue. If it exists with these topics and settings, nothing happens; with others, the call is
+        Refused (`queue_exists`). The queue begins now, or `since` so many seconds ago. set_queue() explains the
+        settings."""
         await self._call("queue.create", queue=queue, topics=_words(topics) or None, since=since, max_jobs=max_jobs,
                          max_bytes=max_bytes, holders=None if holders is None else _words(holders), expires=expires,
                          max_running=max_running, max_rate=max_rate, keyed=keyed)
 
     async def set_queue(self, queue: str, *topics: str, attempts: int | None = None, max_jobs: int | None = None,
                         max_bytes: int | None = None, max_running: int | None = None,
-                        max_rate: float | None = None, keyed: bool | None = None) -> None:
-        """Replaces what is given. From then on no worker changes that. On all hosts together, at most `max_running`
-        jobs run at once, and at most `max_rate` start in a second; 0 removes such a limit. A queue that is
-        `keyed` takes jobs with a `job_key`, and stays so."""
+                        max_rate: float | None = None, keyed: bool | None = None,
+                        holders: str | Iterable[str] | None = None, expires: Duration | None = None) -> None:
+        """Replaces what is given. On all hosts together, at most `max_running` jobs run at once, and at most
+        `max_rate` start in a second; 0 removes such a limit. A queue that is `keyed` takes jobs with a `job_key`, and
+        stays so. `holders` names the hosts that store it, and an empty list makes that choice automatic again. With
+        `expires` it is deleted once it has been empty and unused for so many seconds."""
         await self._call("queue.set", queue=queue, topics=_words(topics) or None, attempts=attempts, max_jobs=max_jobs,
-                         max_bytes=max_bytes, max_running=max_running, max_rate=max_rate, keyed=keyed)
+                         max_bytes=max_bytes, max_running=max_running, max_rate=max_rate, keyed=keyed,
+                         holders=None if holders is None else _words(holders), expires=expires)
 
     async def pause_queue(self, queue: str) -> None:
         """No job starts until resume_queue(), also over restarts. Publishing goes on."""

@@ -156,6 +156,20 @@ std::optional<ApiError> refuse_settings(const QueueSettings& request, const Call
     return std::nullopt;
 }
 
+std::optional<ApiError> find_holders(const api::Texts& words, const KnownHosts& known,
+                                     std::vector<crypto::NodeId>& holders) {
+    if (words.size() > HolderChoice::kNamedMax)
+        return ApiError{"bad_request", "a queue has at most 5 holders"};
+    std::vector<std::string> warnings;
+    for (const std::string& word : words) {
+        const KnownHosts::Found found = known.find(word, KnownHosts::Use::live, warnings);
+        if (found.host == nullptr)
+            return found.error.value_or(ApiError{"no_such_member", "no host is called " + word});
+        holders.push_back(found.host->member.id);
+    }
+    return std::nullopt;
+}
+
 QueueOrder order_from(const QueueSettings& settings) {
     QueueOrder order{settings.queue,
                      settings.topics.value_or(api::Texts()),
@@ -242,25 +256,13 @@ void QueueOperations::create(const CreateQueueRequest& request, Output& output) 
         return output.reply_error(request, *error);
     if (request.since && *request.since < Duration::zero())
         return output.reply_error(request, {"bad_request", R"("since" must not be negative)"});
-    if (request.holders && request.holders->size() > HolderChoice::kNamedMax)
-        return output.reply_error(request, {"bad_request", "a queue has at most 5 holders"});
     QueueOrder order = order_from(request.settings);
     order.since = request.since;
     order.is_privileged = output.caller().is_service("");
     order.may_change_settings = output.caller().may(ApiRight::manage, order.name);
-    if (request.holders) {
-        const KnownHosts known(node_);
-        std::vector<std::string> warnings;
-        order.holders.emplace();
-        for (const std::string& word : *request.holders) {
-            const KnownHosts::Found found = known.find(word, KnownHosts::Use::live, warnings);
-            if (found.host == nullptr)
-                return output.reply_error(
-                    request,
-                    found.error.value_or(ApiError{"no_such_member", "no host is called " + word}));
-            order.holders->push_back(found.host->member.id);
-        }
-    }
+    if (const auto& words = request.settings.holders)
+        if (const auto error = find_holders(*words, KnownHosts(node_), order.holders.emplace()))
+            return output.reply_error(request, *error);
     const auto error = queues_.create(order);
     error ? output.reply_error(request, *error) : reply_when_saved(request, output);
 }
@@ -273,11 +275,15 @@ void QueueOperations::set(const SetQueueRequest& request, Output& output) {
     QueueOrder order = order_from(request.settings);
     order.attempts = request.attempts;
     order.replaces_topics = request.settings.topics.has_value();
+    if (const auto& words = request.settings.holders)
+        if (const auto error = find_holders(*words, KnownHosts(node_), order.holders.emplace()))
+            return output.reply_error(request, *error);
     if (!order.replaces_topics && !order.attempts && !order.max_jobs && !order.max_bytes &&
-        !order.expires && !order.max_running && !order.max_rate && !order.is_keyed)
+        !order.expires && !order.max_running && !order.max_rate && !order.is_keyed &&
+        !order.holders)
         return output.reply_error(
             request,
-            {"bad_request", R"(queue.set needs "topics", "attempts", "max_jobs", )"
+            {"bad_request", R"(queue.set needs "topics", "attempts", "holders", "max_jobs", )"
                             R"("max_bytes", "max_running", "max_rate", "keyed" or "expires")"});
     if (const auto error = queues_.set(order)) return output.reply_error(request, *error);
     reply_when_saved(request, output, output.caller().warn_of_missed(ApiRight::read, order.topics));

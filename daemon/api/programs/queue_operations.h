@@ -21,11 +21,11 @@ struct QueueSettings : TypedRequest {
     Number max_running = number("max_running");
     Decimal max_rate = decimal("max_rate");
     Choice keyed = choice("keyed");
+    List holders = list("holders");
 };
 struct CreateQueueRequest : TypedRequest {
     QueueSettings settings{*this};
     Time since = time("since");
-    List holders = list("holders");
 };
 struct SetQueueRequest : TypedRequest {
     QueueSettings settings{*this};

@@ -135,7 +135,6 @@ api::Queue QueueReport::describe(const Rosters& rosters,
     for (const auto& [pattern, since] : record_.topics) listed.topics.push_back(pattern);
     listed.max_jobs = record_.max_jobs;
     listed.max_bytes = record_.max_bytes;
-    listed.has_fixed_topics = record_.topics_version > 0;
     listed.attempts = record_.attempts;
     listed.expires = record_.expires;
     listed.max_running = record_.max_running;

@@ -9,7 +9,7 @@ namespace hearsay::host {
 // apart become one, unless one of them has been deleted.
 api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& other);
 // The same for a record that a living host shows. If the two queues were created apart and share no
-// holder, the one with more holders keeps them. So a new host whose worker has created the queue
+// holder, the one with more holders keeps them. So a new host that has created the queue
 // before its network was up displaces nobody. That takes a new term.
 api::QueueRecord merged_with_living(const api::QueueRecord& own, const api::QueueRecord& told);
 

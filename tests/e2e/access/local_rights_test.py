@@ -121,20 +121,34 @@ class Rights(Case):
 
     def test_a_program_declares_its_queue_at_each_start_but_does_not_change_it(self):
         alpha, = self.network_of("alpha")
-        for topic in ("mail/a", "mail/a", "mail/b"):
-            call_as("ann", alpha, "queue.create", queue="mail", topics=[topic], max_jobs=50, expires=3600)
-        call_as("bob", alpha, "subscribe", queue="other", topics=["other"])
-        for keys in ({"max_jobs": 1}, {"max_bytes": 1}, {"expires": 1}, {"max_running": 1}, {"max_rate": 1},
-                     {"keyed": True}, {"holders": ["alpha"]}):
-            self.assert_forbidden("ann", alpha, "queue.create", queue="mail", topics=["mail/c"], **keys)
+        for topics in (["mail/a", "mail/b"], ["mail/b", "mail/a"], ["mail/a"]):
+            call_as("ann", alpha, "queue.create", queue="mail", topics=topics, max_jobs=50, expires=3600)
+        for keys in ({"topics": ["mail/c"]}, {"max_jobs": 1}, {"max_bytes": 1}, {"expires": 1}, {"max_running": 1},
+                     {"max_rate": 1}, {"keyed": True}, {"holders": ["alpha"]}):
+            self.assertRaisesRegex(Refused, "queue_exists", call_as, "ann", alpha, "queue.create", queue="mail", **keys)
+            self.assert_forbidden("ann", alpha, "queue.set", queue="mail", **keys)
         for op in ("queue.pause", "queue.purge", "queue.delete"):
             self.assert_forbidden("ann", alpha, op, queue="mail")
         mail = next(queue for queue in alpha.call("queues")["queues"] if queue["name"] == "mail")
         self.assertEqual((mail["topics"], mail["max_jobs"]), (["mail/a", "mail/b"], 50))
-        alpha.call("queue.set", queue="mail", topics=["mail/a"])
-        call_as("ann", alpha, "queue.create", queue="mail", topics=["mail/a"])
-        self.assert_forbidden("ann", alpha, "queue.create", queue="mail", topics=["mail/c"])
         self.assertRegex(alpha.log, "audit: user=ann .*op=queue.create .*result=ok")
+
+    def test_celery_binds_its_queue_only_to_topics_of_its_application(self):
+        alpha, = self.network_of("alpha")
+
+        def bind(queue, pattern, **keys):
+            call_as("ann", alpha, "queue.create", queue=queue, topics=[pattern], **keys)
+        for queue, prefix in (("celery", "kombu"), ("shop.celery", "shop"), ("eu.shop.celery", "eu/shop")):
+            bind(queue, f"{prefix}//celery")
+            alpha.call("queue.set", queue=queue, topics=[f"{prefix}//celery"])
+            bind(queue, f"{prefix}/tasks/mail.?*")
+            for pattern, keys in (("*", {}), ("payroll//celery", {}), (f"{prefix}/tasks/a", {"max_jobs": 1}),
+                                  (f"{prefix}/tasks/a", {"expires": 1})):
+                self.assertRaisesRegex(Refused, "queue_exists", bind, queue, pattern, **keys)
+            alpha.call("queue.create", queue=queue, expires=3600)  # as the library of 0.6.0 declares x-expires
+            listed = next(one for one in alpha.call("queues")["queues"] if one["name"] == queue)
+            self.assertEqual((listed["topics"], listed["expires"]),
+                             ([f"{prefix}//celery", f"{prefix}/tasks/mail.?*"], 3600))
 
     def test_a_rule_that_cannot_be_understood_closes_and_the_daemon_starts(self):
         table = '[[api.topic]]\nmatch = "%s"\nread = %s\n'

@@ -243,6 +243,7 @@ class Jobs(ProgramsCase):
 
     def test_each_attempt_counts_by_how_it_ends(self):
         (a,) = self.queue_network("a")
+        a.call("queue.create", queue="mail", topics=["queue"])
         for noun in ("queue", "group"):
             worker = self.connect(a)
             worker.call("subscribe", topics=[noun], limit=1, timeout=2, attempts=1, **{noun: "mail"})

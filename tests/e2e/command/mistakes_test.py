@@ -78,7 +78,7 @@ AS_MEANT = ["subscribe t --exec cat", "subscribe t notes --exec cat", "subscribe
             "subscribe --queue mail 'mail/*' --exec cat", "subscribe t --exec 'python3 worker.py'",
             """subscribe t --exec 'env A=1 bash -ec "echo $A | wc"'""", r"subscribe t --exec 'echo \| \$A'",
             "subscribe --follow t", "subscribe t u --follow", "subscribe --follow=audit t u", "subscribe notes",
-            "subscribe --queue notes notes --exec ./notes", "subscribe logs/a", "subscribe --exec cat -- -t",
+            "subscribe --group notes notes --exec ./notes", "subscribe logs/a", "subscribe --exec cat -- -t",
             "subscribe --since 5 t", "queue create --holder alpha own o", "queue create paths -- logs/a logs/b",
             "queue set mail --max-jobs 50 'mail/*'", "queue set mail --max-rate 1/7s --max-running 0",
             "publish t --to alpha hello", "publish t --to alpha size=3", "publish t --to alpha -- beta",

@@ -199,6 +199,7 @@ class InQueue(InGroup):
     def test_a_worker_is_not_starved_for_one_that_has_other_patterns(self):
         a, = self.network_of("a")
         with a.api() as busy:
+            busy.call("queue.create", queue="work", topics=["jobs/*"])
             busy.call("subscribe", topics=["jobs/b"], queue="work", timeout=600)
             publish(a, [9], topic="jobs/b")
             busy.next_event("message")

@@ -39,7 +39,7 @@ class Importing(JobsCase):
         a, = self.queue_network("a", max_jobs=500, max_running=4, max_rate=50, keyed=True, expires=86400)
         a.call("queue.set", queue="work", topics=["jobs/*", "extra"], attempts=3)
         publish(a, range(20), job_key="k")
-        keys = ("topics", "fixed_topics", "max_jobs", "max_running", "max_rate", "keyed", "expires", "attempts")
+        keys = ("topics", "max_jobs", "max_running", "max_rate", "keyed", "expires", "attempts")
         settings = [queue_on(a)[key] for key in keys]
         a.command("backup", file := a.folder / "backup", check=True)
         self.restart(a)
@@ -94,8 +94,7 @@ class Importing(JobsCase):
 
         new = self.daemon("new").start()
         token.write_text(new.command("network", "create", "second", "--from", plan, check=True).stdout)
-        self.assertEqual([queue_on(new)[key] for key in ("topics", "max_jobs", "attempts", "fixed_topics")],
-                         [["jobs/*"], 500, 3, True])
+        self.assertEqual([queue_on(new)[key] for key in ("topics", "max_jobs", "attempts")], [["jobs/*"], 500, 3])
         self.assertEqual([queue_on(new)[key] for key in ("max_running", "max_rate", "keyed")], [50, 500.5, True])
         for host in (a, b):
             moved = host.command("network", "join", "--replace", "--yes", "--token-file", token,
