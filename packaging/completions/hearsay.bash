@@ -7,7 +7,7 @@ _hearsay_table()
     options=([--help]=flag [--socket]=files [--color]='=auto always never')
     subcommands='' arguments=() last_repeats=''
     case $1 in
-        '') options+=([--version]=flag); subcommands='status members links ping tags top clients publish subscribe events queue queues groups kept withdraw ask answer run set get unset services duties once hold share files network connect disconnect forget key leave version drain setup config reload rights backup restore prepare-image doctor handlers console metrics wait check' ;;
+        '') options+=([--version]=flag); subcommands='status members links ping tags top clients publish subscribe events enqueue queue queues groups kept withdraw ask answer run set get unset services duties once hold share files network connect disconnect forget key leave version drain setup config reload rights backup restore prepare-image doctor handlers console metrics wait check' ;;
         'status') options+=([--json]=flag) ;;
         'members') options+=([--json]=flag [--watch]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--reconnect]=flag) ;;
         'links') options+=([--json]=flag) ;;
@@ -17,20 +17,21 @@ _hearsay_table()
         'tags remove') options+=([--persist]=flag [--json]=flag); arguments=(tags); last_repeats=yes ;;
         'top') options+=([--count]='' [--interval]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--json]=flag) ;;
         'clients') options+=([--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--local]=flag [--problems]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--json]=flag); arguments=('') ;;
-        'publish') options+=([--lines]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--dry-run]=flag [--sealed]=flag [--header]='' [--lifetime]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ttl]='=10s 30s 1min 5min 1h 1d 7d 30d' [--queue]=queues [--delay]='=10s 30s 1min 5min 1h 1d 7d 30d' [--job-id]='' [--job-key]='' [--copies]='' [--no-wait]=flag [--json]=flag); arguments=(topics '') ;;
+        'publish') options+=([--lines]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--dry-run]=flag [--sealed]=flag [--header]='' [--lifetime]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ttl]='=10s 30s 1min 5min 1h 1d 7d 30d' [--delay]='=10s 30s 1min 5min 1h 1d 7d 30d' [--job-id]='' [--job-key]='' [--copies]='' [--no-wait]=flag [--json]=flag [--queue]=queues); arguments=(topics '') ;;
         'subscribe') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--raw]=flag [--lines]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ordered]=flag [--follow]=flag [--queue]=queues [--group]='' [--attempts]='' [--confirm-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--grace]='=10s 30s 1min 5min 1h 1d 7d 30d' [--cut-off-wait]='=10s 30s 1min 5min 1h 1d 7d 30d' [--final-exit-code]=''); arguments=(topics); last_repeats=yes ;;
         'events') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--once]=flag) ;;
+        'enqueue') options+=([--lines]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--dry-run]=flag [--sealed]=flag [--header]='' [--lifetime]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ttl]='=10s 30s 1min 5min 1h 1d 7d 30d' [--delay]='=10s 30s 1min 5min 1h 1d 7d 30d' [--job-id]='' [--job-key]='' [--copies]='' [--no-wait]=flag [--json]=flag [--topic]=topics); arguments=(queues '') ;;
         'queue') subcommands='list show create set pause resume delete retry release cancel purge retire import' ;;
         'queue list') options+=([--json]=flag) ;;
-        'queue show') options+=([--json]=flag [--job-id]='' [--topic]=topics [--state]='=waiting running delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
+        'queue show') options+=([--json]=flag [--job-id]='' [--topic]=topics [--job-key]='' [--state]='=waiting running delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
         'queue create') options+=([--json]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--holder]=members [--auto-holders]=flag); arguments=('' topics); last_repeats=yes ;;
-        'queue set') options+=([--json]=flag [--attempts]='' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--yes]=flag); arguments=(queues topics); last_repeats=yes ;;
+        'queue set') options+=([--json]=flag [--attempts]='' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--holder]=members [--auto-holders]=flag [--yes]=flag); arguments=(queues topics); last_repeats=yes ;;
         'queue pause') options+=([--json]=flag); arguments=(queues) ;;
         'queue resume') options+=([--json]=flag); arguments=(queues) ;;
         'queue delete') options+=([--json]=flag [--yes]=flag); arguments=(queues) ;;
-        'queue retry') options+=([--json]=flag [--job-id]='' [--topic]=topics [--now]=flag); arguments=(queues ''); last_repeats=yes ;;
+        'queue retry') options+=([--json]=flag [--job-id]='' [--topic]=topics [--job-key]='' [--now]=flag); arguments=(queues ''); last_repeats=yes ;;
         'queue release') options+=([--json]=flag); arguments=(queues hosts) ;;
-        'queue cancel') options+=([--json]=flag [--job-id]='' [--topic]=topics [--stop]=flag); arguments=(queues ''); last_repeats=yes ;;
+        'queue cancel') options+=([--json]=flag [--job-id]='' [--topic]=topics [--job-key]='' [--stop]=flag); arguments=(queues ''); last_repeats=yes ;;
         'queue purge') options+=([--json]=flag [--state]='=waiting running delayed failed' [--yes]=flag); arguments=(queues) ;;
         'queue retire') options+=([--json]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--undo]=flag) ;;
         'queue import') options+=([--json]=flag [--queue]=queues [--yes]=flag); arguments=(files) ;;
