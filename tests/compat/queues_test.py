@@ -42,6 +42,7 @@ class Queues(Promises):
             token = daemon.start().call("network.token")["token"]
             heir.start().call("network.join", token=token, seeds=[daemon.address()])
             eventually(lambda: heir.name in alive(daemon) and queue_on(heir), "the new host to know the queue")
+            daemon.command("wait", "--synced", check=True)
             daemon.call("queue.set", queue="work", holders=[daemon.name, heir.name])
             eventually(lambda: queue_on(heir)["copies"] == 2, "the new holder to be filled")
             daemon.stop(signal.SIGKILL)

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 _Result = TypeVar("_Result")
 
 _JOBS_MAX = 1000  # in one request or reply
-_UNSET: Any = object()  # an argument that was left out
+_UNSET: Any = ...  # an argument that was left out
 
 
 def _blocking(method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any, _Result]],

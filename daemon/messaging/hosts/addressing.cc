@@ -14,7 +14,8 @@ MeantHost meant_host(const KnownHosts::Host& host) {
 constexpr const char* kWordForNobody = "!listed";
 
 // For more words than a letter has: tags and roles stay words, and keys overflow into the tail.
-void spread_words(const Selection& selection, gossip::Letter& letter) {
+// The tail has only the beginning of a key, so hosts that have yet to join get words first.
+void spread_words(const KnownHosts& known, const Selection& selection, gossip::Letter& letter) {
     std::vector<std::string> groups;
     std::set<crypto::NodeId> keys;
     for (const std::string& word : selection.words) {
@@ -27,7 +28,10 @@ void spread_words(const Selection& selection, gossip::Letter& letter) {
             if (!host->is_secondhand) keys.insert(host->member.id);
     }
     letter.to = std::move(groups);
-    for (const crypto::NodeId& id : keys) {
+    std::vector<crypto::NodeId> ranked(keys.begin(), keys.end());
+    std::stable_partition(ranked.begin(), ranked.end(),
+                          [&](const crypto::NodeId& id) { return known.with_key(id) == nullptr; });
+    for (const crypto::NodeId& id : ranked) {
         if (letter.to.size() < gossip::Letter::kWordsMax)
             letter.to.push_back(crypto::to_text(id));
         else
@@ -56,7 +60,7 @@ std::optional<ApiError> address_letter(const KnownHosts& known, KnownHosts::Use 
     if (selection.error) return selection.error;
     if (selection.words.empty() && !selection.is_everybody) return nobody_selected();
     const bool fits = selection.words.size() <= gossip::Letter::kWordsMax;
-    fits ? void(letter.to = selection.words) : spread_words(selection, letter);
+    fits ? void(letter.to = selection.words) : spread_words(known, selection, letter);
     if (letter.more_hosts.size() > gossip::Letter::kMoreHostsMax)
         return ApiError{"bad_request", "more than 4096 hosts are selected: give them a tag"};
     const bool is_kept = use == KnownHosts::Use::kept;

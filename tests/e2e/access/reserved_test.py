@@ -56,8 +56,9 @@ class FromAnotherMember(RunCase):
 
     def test_values_and_answers(self):
         claim = json.dumps({"host": key_of(self.target), "port": 80})
+        holding = self.enterContext(self.liar.api())
         for key in ("hearsay/files", "services", "service/web", "duty/backup"):
-            self.liar.call("set", key=key, value=claim)
+            holding.call("set", key=key, value=claim, while_connected=True)
         eventually(lambda: len(self.a.call("get")["values"]) == 4, "the values")
         self.assertEqual({value["host"] for value in self.a.call("get")["values"]}, {key_of(self.liar)})
         for topic in ("hearsay/run", "hearsay/files", "hearsay/links", "hearsay/clients"):

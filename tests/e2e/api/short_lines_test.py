@@ -28,7 +28,7 @@ def send(api, payload=None, **request):
 class ShortLines(Case):
     def setUp(self):
         super().setUp()
-        self.a, self.b = self.network_of("a", "b")
+        self.a, self.b = self.network_of("a", "b1")
         self.asker, self.responder = self.connect(self.a), self.connect(self.b)
         self.responder.call("answer", topics=["price"], limit=8)
         eventually(lambda: self.a.call("get", keys=["hearsay/answers"])["values"], "the announcement")
@@ -64,7 +64,7 @@ class ShortLines(Case):
             if number == 0:
                 responder = self.asker.read()[0]
                 self.assertEqual((responder["event"], responder["host"], responder["name"]),
-                                 ("peer", key_of(self.b), "b"))
+                                 ("peer", key_of(self.b), "b1"))
             reply, payload = self.asker.read()
             self.assertGreater(reply.pop("took"), 0)
             self.assertEqual((reply, payload), ({"id": number, "ok": True, "status": "ok", "peer": responder["peer"],
@@ -82,11 +82,10 @@ class ShortLines(Case):
         send(self.responder, b"no", op="reply", question=self.question(), failed=True)
         reply, payload = self.reply()
         self.assertEqual((reply["id"], reply["status"], payload), (1, "error", b"no"))
-        self.a.call("network.role", member=self.b.name, name=self.b.name)
-        self.ask(2, timeout=0.3, to=[self.b.name])
+        self.ask(2, timeout=0.3, to=["b[1-2]"])
         reply = self.reply()[0]
         self.assertEqual((reply["id"], reply["status"]), (2, "silent"))
-        self.assertIn(f"@{self.b.name}", reply["warnings"][0])
+        self.assertIn("no host matches b2", reply["warnings"][0])
         send(self.asker, b"", op="ask", id=3, topic="other", one=True)
         self.assertEqual(self.reply()[0]["error"]["code"], "no_responders")
         self.assert_no_more(self.asker)
@@ -217,10 +216,10 @@ class ShortLines(Case):
         self.assertIn(sum(calls.values()), range(4 * 200 - 4, 5 * 200), calls)
 
     def test_a_request_to_many_keeps_its_events(self):
-        asked = self.asker.call("ask", b"", topic="price", to=["b"], timeout=60)
+        asked = self.asker.call("ask", b"", topic="price", to=["b1"], timeout=60)
         send(self.responder, b"42", op="reply", question=self.question())
         answer = self.asker.read()[0]
-        self.assertEqual((answer["event"], answer["question"], answer["name"]), ("answer", asked["question"], "b"))
+        self.assertEqual((answer["event"], answer["question"], answer["name"]), ("answer", asked["question"], "b1"))
         self.assertEqual(self.asker.read()[0]["event"], "asked")
 
 

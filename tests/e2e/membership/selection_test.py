@@ -117,14 +117,13 @@ class Selection(Case):
 
     def test_more_hosts_than_a_letter_has_words(self):
         first, second = self.network_of("first", "second")
+        # Keys of hosts that have yet to join get the words before those of known hosts.
         strangers = [letter * 51 + "a" for letter in "bcdefghijklmnopq"]
         keep(first, b"for many", to=[*strangers, "second"])
         with second.api() as api:
             api.call("subscribe", topics=["t"], since=60)
             head, payload = api.next_event("message")
-        # The last key by its order overflows into the letter's tail, which has only its beginning.
-        self.assertEqual((payload, sorted(key[:12] for key in head["to"])),
-                         (b"for many", sorted(key[:12] for key in [*strangers, key_of(second)])))
+        self.assertEqual((payload, sorted(head["to"])), (b"for many", sorted([*strangers, key_of(second)])))
         eventually(lambda: kept(first)[0]["waiting"] == [], "the receipt")
         self.assertEqual((len(kept(first)[0]["to"]), kept(first)[0]["for_here"]), (17, False))
 

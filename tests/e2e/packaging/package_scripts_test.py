@@ -38,7 +38,8 @@ class Scripts(JobsCase):
         self.assertEqual(self.purge(b), ("", None))
         shutil.copy(key, b.state)
         b.start().call("network.role", member="b", name="ops")
-        b.call("queue.set", queue="work", holders=["b"])
+        b.command("wait", "--synced", "--timeout", "10s")  # it is alone, and then goes on
+        b.command("queue", "set", "work", "--holder", "b", check=True)
         b.command("queue", "import", *kept.glob("jobs/*/work.db"), check=True)
         self.await_count([b], waiting=12)
 

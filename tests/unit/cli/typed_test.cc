@@ -265,8 +265,8 @@ TEST_CASE("two tags in one word are told how to be written") {
 }
 
 TEST_CASE("words in brackets are taken as typed") {
-    const Json topics = asked("subscribe '[fe80::1]' '[a,b]' t --timeout 1ms", R"("ok":true)");
-    CHECK(topics["topics"] == Json::parse(R"(["[fe80::1]","[a,b]","t"])"));
+    const Json topics = asked("subscribe '[fe80::1]' '[ab]' t --timeout 1ms", R"("ok":true)");
+    CHECK(topics["topics"] == Json::parse(R"(["[fe80::1]","[ab]","t"])"));
     CHECK(asked("connect '[fe80::1]'", R"("ok":true)")["address"] == "[fe80::1]");
 }
 
