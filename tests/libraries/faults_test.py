@@ -97,7 +97,7 @@ def setUpModule():
 
 
 class Faults:
-    """A subclass has `host_count`, `joining` and `steps`, and produce(), take(), settle() and finish()."""
+    """A subclass has `host_count`, `joining` and `steps`, and prepare(), produce(), take(), settle() and finish()."""
 
     def test_nothing_is_lost_or_repeated_unflagged(self):
         self.random = random.Random(SEED)
@@ -105,6 +105,7 @@ class Faults:
         self.proxy = self.enterContext(Proxy(self.hosts[0]))
         self.addCleanup(self.proxy.shutdown)
         self.numbers, self.runs, self.unseen = itertools.count(), collections.Counter(), set()
+        self.prepare()
         self.start_program()
         faults = [("kill", "program"), ("kill", "program"), ("stop", "daemon"), ("kill", "daemon"),
                   *itertools.product(self.steps, RETRYABLE)] * ROUNDS
@@ -158,6 +159,10 @@ class Faults:
 class Worker(Faults, unittest.TestCase):
     host_count, joining, steps = 1, "queue t/* q", ("publish", "subscribe", "confirm")
 
+    def prepare(self):
+        with hearsay.Client(self.hosts[0].path) as client:
+            client.create_queue("q", "t/*")
+
     def produce(self, topic):
         """The job id makes it harmless to publish again, whatever the failure was."""
         eventually(lambda: self.program(f"enqueue {topic} 0 {topic} 0") == "ok", "the job to be accepted")
@@ -195,7 +200,7 @@ class Reader(Faults, unittest.TestCase):
     """Another host publishes, since a daemon that is killed keeps no messages itself."""
     host_count, joining, steps = 2, "subscribe t/* durable", ("subscribe", "confirm")
 
-    def setUp(self):
+    def prepare(self):
         self.confirmed = set()
 
     def produce(self, topic):

@@ -103,6 +103,7 @@ class Forwarded(unittest.TestCase):
         eventually(lambda: os.path.exists(self.forwarded.path), "the forwarded socket")
 
     def check(self, command):
+        self.client.create_queue("work", "jobs/*")
         program = Program(self, self.forwarded, command)
         for line in ("subscribe t", "queue jobs/* work", "answer price 2", "publish t 500000"):
             self.assertEqual(program(line), "ok")

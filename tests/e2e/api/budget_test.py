@@ -240,6 +240,7 @@ class OneUser(JobsCase):
         return api
 
     def test_leaks_do_not_stop_its_programs_that_keep_up(self):
+        self.host.call("queue.create", queue="work", topics=["jobs/*"])
         watcher, responder = self.connect("get", keys=["k"], watch=True), self.connect("answer", topics=["q"])
         readers = [self.connect("subscribe", topics=["jobs/*"], **keys)
                    for keys in ({}, {"name": "n"}, {"group": "g"}, {"queue": "work"})]

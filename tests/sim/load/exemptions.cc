@@ -112,7 +112,7 @@ constexpr ExemptionRow kExemptions[]{
      "Without faults no job runs twice. After a fault it may"},
 
     {Check::delayed_start, Exemption::wrong_clock, "wrong clock", 45, 10, "QUEUES.md",
-     "A wrong clock can move a delay, a retry or a deadline."},
+     "A wrong clock can move a delay or a deadline"},
 };
 // clang-format on
 
