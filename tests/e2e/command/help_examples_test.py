@@ -155,8 +155,6 @@ class Examples(Case):
                     self.fail_a_job(alpha)
                 for line in sum(examples_of(path), []):
                     self.type(alpha, line)
-                if path == "queue create":  # its job would make `network ban` and `network leave` warn
-                    self.do(alpha, "hearsay queue delete accounts --yes")
 
     def test_examples_on_new_hosts(self):
         first = Home(self, "first").start()
