@@ -187,20 +187,26 @@ void release_jobs(const Globals& globals, const QueueOptions& options) {
         printable(options.queue).c_str());
 }
 
-// A holder is asked, as the counts of `queues` are up to two seconds old. If none answers, nobody
-// knows that the queue is empty.
+// A holder is asked, as the counts of `queues` are up to two seconds old. It cannot speak for one
+// that is offline, which may have accepted jobs while this one was away.
 void refuse_unless_empty(Visit& visit, const QueueOptions& options) {
     const std::string again = "; to delete the queue with its jobs, run this again with --yes";
     const std::string name = printable(options.queue);
+    api::QueueJobs first;
     try {
-        if (visit.ask<api::QueueJobs>({{"queue", options.queue}, {"limit", 1}}).jobs.empty())
-            return;
+        first = visit.ask<api::QueueJobs>({{"queue", options.queue}, {"limit", 1}});
     } catch (const Stop& stop) {
         if (visit.client().last_code() != "no_holder") throw;
         throw Stop{kExitRefused, stop.text + again};
     }
-    throw Stop{kExitRefused, name + " has jobs that are not done, which `hearsay queue show " +
-                                 name + "` lists" + again};
+    if (!first.jobs.empty())
+        throw Stop{kExitRefused, name + " has jobs that are not done, which `hearsay queue show " +
+                                     name + "` lists" + again};
+    const std::vector<api::QueueHolder> holders = find_queue(visit, options.queue).holders;
+    const auto offline = std::ranges::find(holders, "offline", &api::QueueHolder::state);
+    if (offline != holders.end())
+        throw Stop{kExitRefused, "the holder " + printable(offline->label) +
+                                     " is offline, and may have jobs of " + name + again};
 }
 
 void delete_queue(const Globals& globals, const QueueOptions& options) {

@@ -1,6 +1,6 @@
 "use strict";
 
-const { inspect } = require("node:util");
+const { inspect, types } = require("node:util");
 const { onAbort } = require("./connection");
 const { HearsayError, PermanentFailure } = require("./errors");
 const { Handlers } = require("./handlers");
@@ -231,7 +231,8 @@ class Worker {
     // A handler may run on after it has settled its job.
     const stopListening = onAbort(this.#stream.life.signal, () => held.outcome && held.cancel.abort());
     try {
-      await this.#handler(job);
+      const result = await this.#handler(job);
+      if (types.isGeneratorObject(result)) throw new TypeError("a generator would never run; a handler cannot yield");
       job.confirm();
     } catch (error) {
       this.#warn(`attempt ${job.attempt} at the job ${job.id} of ${job.topic} has failed: ${inspect(error)}`);

@@ -41,6 +41,16 @@ withHosts("ask and answer", 2, async (client, _, beta) => {
   await responder.closed;
 });
 
+withHosts("a handler that yields fails its job", 1, async ({ queues }) => {
+  await queues.create("q");
+  await queues.enqueue("q", "");
+  const worker = await queues.work("q", async function* () { yield; }, { attempts: 1 });
+  const counts = async () => (await queues.list())[0].counts ?? {};
+  while (await counts().then(({ failed, done }) => !failed && !done)) await sleep(20);
+  assert.equal((await counts()).failed, 1);
+  await worker.close();
+});
+
 withHosts("a signal ends a question, and an aborted call sends nothing", 1, async (client) => {
   const cancel = new AbortController();
   await client.answer("slow", () => new Promise(() => cancel.abort()));

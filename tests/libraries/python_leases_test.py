@@ -124,6 +124,18 @@ class Leases(unittest.IsolatedAsyncioTestCase):
         failed = eventually(lambda: self.client.queue_jobs("q", state="failed"), "it to fail")
         self.assertEqual([(job["attempts"], job["error"]) for job in failed], [(1, "PermanentFailure: no such photo")])
 
+    def test_a_handler_that_yields_fails_its_job(self):
+        def generator(_):
+            yield
+
+        async def async_generator(_):
+            yield
+
+        for count, handler in enumerate((generator, async_generator), 1):
+            self.client.publish("t", "")
+            with self.client.work(handler, queue="q", attempts=1):
+                eventually(lambda n=count: len(self.client.queue_jobs("q", state="failed")) == n, "the job to fail")
+
     def test_the_limits_of_a_queue_are_set_and_removed(self):
         def limits():
             return [self.client.queues()[0].get(key) for key in ("max_running", "max_rate")]

@@ -141,6 +141,16 @@ class Posts(unittest.TestCase):
             self.client.flush()
         self.assertEqual(self.published(), ["first"])
 
+    def test_a_pool_that_terminates_its_processes_loses_nothing_and_raises_a_refusal(self):
+        program = ("import multiprocessing\n"
+                   "def post(topic):\n"
+                   "    for _ in range(500): client.post(topic, '')\n"
+                   "with multiprocessing.get_context('fork').Pool(2) as pool: pool.map(post, ['{0}', '{0}'])")
+        self.run_program(program.format("t"))
+        self.assertEqual(len(self.published()), 1000)
+        self.client.create_queue("small", "job", max_jobs=3)
+        self.assertIn("PostFailed", self.run_program(program.format("job"), code=1).stderr)
+
     def test_a_child_sends_its_own_messages_and_not_those_of_its_parent(self):
         self.run_program("import multiprocessing\n"
                          "for _ in range(3000): client.post('t', 'parent')\n"

@@ -5,7 +5,7 @@ import contextlib
 import dataclasses
 import functools
 import math
-from collections.abc import Awaitable, Callable, Iterable, Iterator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator, Iterable, Iterator
 from typing import Any
 
 from ._connection import _RETRY_PAUSE
@@ -151,6 +151,8 @@ class Jobs(_Runner, _Listener[Job]):
             with self._attempt(job, retry_delay):
                 if isinstance(result := function(job), Awaitable):
                     raise TypeError(f"{result!r} would never run; use jobs_async()")
+                if isinstance(result, (Generator, AsyncGenerator)):
+                    raise TypeError(f"{result!r} would never run; a handler cannot yield")
 
 
 class AsyncJobs(_Runner, _AsyncListener[Job]):

@@ -7,6 +7,7 @@ import functools
 import itertools
 import operator
 import os
+import sys
 import threading
 import time
 import weakref
@@ -74,6 +75,7 @@ class _Outbox:
         self._waiting: collections.deque[tuple[bytes, Any]] = collections.deque()
         self._bytes = 0
         self._is_sending = self._is_exiting = False
+        self.may_be_terminated = False  # then each post() has to wait for its answer
         self._remarks: collections.deque[Callable[[], None]] = collections.deque()  # each writes to the log
         self._running = threading.Lock()  # held by the thread
         self._alarm = threading.Lock()    # is released to wake it
@@ -130,6 +132,7 @@ class _Outbox:
                 with contextlib.suppress(RuntimeError):  # another caller was quicker
                     self._alarm.release()
             return
+        self.may_be_terminated = _is_pool_process()
         self._is_exiting |= _has_program_ended()  # then nobody would wait for a new thread
         if self._is_exiting or not _start_thread(self._run):
             self._run()
@@ -256,6 +259,12 @@ def _has_program_ended() -> bool:
     main = threading.main_thread()
     return not main.is_alive() and (threading.current_thread() is main or all(
         thread is main or thread.daemon or thread.name == _THREAD_NAME for thread in threading.enumerate()))
+
+
+def _is_pool_process() -> bool:
+    """multiprocessing ends its daemonic processes by SIGTERM, as at the end of `with Pool()`."""
+    module = sys.modules.get("multiprocessing")
+    return bool(module and module.current_process().daemon)
 
 
 def _start_thread(target: Callable[[], None]) -> bool:

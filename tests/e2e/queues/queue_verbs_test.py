@@ -129,6 +129,17 @@ class Verbs(HandlersCase):
         self.do(a, "queue", "create", "empty", "t")
         eventually(lambda: a.command("queue", "delete", "empty").returncode == 0, "it to go without --yes")
 
+    def test_a_queue_is_not_taken_for_empty_while_a_holder_is_offline(self):
+        a, b = self.with_queue("a", "b")
+        a.stop()
+        self.publish(b, "only b has this")
+        b.stop()
+        a.start().command("wait", "--synced", "--timeout", "10s")  # it is alone, and then goes on
+        eventually(lambda: queue_of(a).get("counts"), "a to answer for the queue")
+        self.assertRegex(self.do(a, "queue", "delete", "q", code=1), "is offline, and may have jobs of q.*--yes")
+        b.start()
+        await_counts(a, waiting=1)
+
     def test_a_host_hands_its_jobs_over_before_it_goes(self):
         a, b = self.network_of("a", "b")
         self.do(a, "queue", "create", "q", "jobs/*", "--holder", "a")
