@@ -463,7 +463,9 @@ func TestTheWriterOfTheLogCanUseTheClientWhoseFailureItGets(t *testing.T) {
 	client = must(hearsay.Connect(ctx, &hearsay.Options{Socket: hosts[0].Socket, Logger: logger}))
 	equal(t, client.Post(ctx, "", nil, nil), nil)
 	for i := 0; i < 20_000; i++ {
-		equal(t, client.Post(ctx, "t", nil, nil), nil)
+		if err := client.Post(ctx, "t", nil, nil); err != nil {
+			equal(t, code(err), "bad_topic") // one of them reports the first message's failure
+		}
 	}
 	equal(t, strings.Contains(string(must(messages.Next(ctx)).Payload), "may not have been published"), true)
 	equal(t, code(client.Close()), "bad_topic")
