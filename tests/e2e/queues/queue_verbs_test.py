@@ -137,7 +137,7 @@ class Verbs(HandlersCase):
         a.start().command("wait", "--synced", "--timeout", "10s")  # it is alone, and then goes on
         eventually(lambda: queue_of(a).get("counts"), "a to answer for the queue")
         self.assertRegex(self.do(a, "queue", "delete", "q", code=1), "is offline, and may have jobs of q.*--yes")
-        b.start()
+        a.call("connect", address=b.start().address())  # both have new ports
         await_counts(a, waiting=1)
 
     def test_a_host_hands_its_jobs_over_before_it_goes(self):
