@@ -122,16 +122,16 @@ struct Queue {
     std::uint64_t copies = 0;
     std::uint64_t copies_wanted = 0;
     bool is_paused = false;
+    bool is_keyed = false;
+    bool is_copy_slow = false;   // a publisher here waits for it; only Status::waiting tells that
     std::uint64_t attempts = 0;  // 0: each worker has its own limit
     Duration expires{};          // 0: never
     // Why the workers of this host leave the backlog alone for now.
     std::string withheld_here = {};
-    bool is_copy_slow = false;  // a publisher here waits for it; only Status::waiting tells that
     // Jobs that were done on any host since this daemon started. Unlike `counts`, it never falls.
     std::uint64_t done_total = 0;
     std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
     JobRate max_rate{};
-    bool is_keyed = false;
     // The jobs that this host's retries, cancellations and purges have changed, while any goes on.
     std::optional<std::uint64_t> changed_so_far = {};
     std::string json = {};

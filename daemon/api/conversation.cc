@@ -240,8 +240,8 @@ void Conversation::advance() {
         const ApiReader::Step step =
             parked_ ? *std::exchange(parked_, std::nullopt) : reader_.next();
         awaited_memory_ = 0;
-        if (must_wait_for_disk(step) || delay_if_early(step) ||
-            delay_if_early_publish(step) || must_wait_for_memory(step)) {
+        if (must_wait_for_disk(step) || delay_if_early(step) || delay_if_early_publish(step) ||
+            must_wait_for_memory(step)) {
             parked_ = step;
             continue;
         }

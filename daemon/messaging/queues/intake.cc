@@ -179,9 +179,8 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         waiting_.pop_front();
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";
-        on_stored(
-            {copies, copies > 0 ? "" : problem, is_enough, std::move(duplicates), is_unordered,
-             is_only_here});
+        on_stored({copies, copies > 0 ? "" : problem, is_enough, std::move(duplicates),
+                   is_unordered, is_only_here});
     }
 }
 

@@ -22,8 +22,8 @@ struct LaggingQueue {
         if (restarts) network.restart(2);
         network.run_for(3s);
     }
-    Duration time_of_publish(std::size_t host, QueueHosts::Job job) {
-        REQUIRE(hosts.publish(host, std::move(job)).empty());
+    Duration time_of_publish(std::size_t host, const QueueHosts::Job& job) {
+        REQUIRE(hosts.publish(host, job).empty());
         const QueueHosts::Job& published = hosts.jobs.back();
         REQUIRE(network.run_until([&] { return published.answered.has_value(); }, 1min));
         return published.answered.value() - published.published;
