@@ -133,8 +133,9 @@ class Leases(unittest.IsolatedAsyncioTestCase):
 
         for count, handler in enumerate((generator, async_generator), 1):
             self.client.publish("t", "")
-            with self.client.work(handler, queue="q", attempts=1):
-                eventually(lambda n=count: len(self.client.queue_jobs("q", state="failed")) == n, "the job to fail")
+            worker = self.client.work(handler, queue="q", attempts=1)
+            eventually(lambda n=count: len(self.client.queue_jobs("q", state="failed")) == n, "the job to fail")
+            worker.close()
 
     def test_the_limits_of_a_queue_are_set_and_removed(self):
         def limits():
