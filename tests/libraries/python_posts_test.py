@@ -151,6 +151,15 @@ class Posts(unittest.TestCase):
         self.client.create_queue("small", "job", max_jobs=3)
         self.assertIn("PostFailed", self.run_program(program.format("job"), code=1).stderr)
 
+    def test_a_refusal_fails_a_process_of_multiprocessing(self):
+        self.client.create_queue("small", "job", max_jobs=1)
+        self.client.publish("job", "")
+        ended = self.run_program("import multiprocessing\n"
+                                 "child = multiprocessing.get_context('fork').Process(target=client.post, "
+                                 "args=('job', ''))\n"
+                                 "child.start(); child.join(); raise SystemExit(child.exitcode)", code=1)
+        self.assertIn("PostFailed", ended.stderr)
+
     def test_a_child_sends_its_own_messages_and_not_those_of_its_parent(self):
         self.run_program("import multiprocessing\n"
                          "for _ in range(3000): client.post('t', 'parent')\n"

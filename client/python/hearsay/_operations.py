@@ -87,8 +87,8 @@ class _Operations:
         waiting.
 
         What goes wrong later is logged, and raised by flush() or close(). A program that ends without them still waits
-        for its messages, and exits with 120 if one has failed, unless a signal or os._exit() ends it. In the
-        process of a multiprocessing pool, which is ended that way, this waits as flush() does.
+        for its messages, and exits with 120 if one has failed, unless a signal or os._exit() ends it. In a
+        process of multiprocessing, which ends that way, this waits as flush() does.
         """
         data = _bytes_of(payload)
         _check_size(data)
@@ -100,7 +100,7 @@ class _Operations:
                 **_job_keys(delay, job_id, copies, queue, job_key)}))
         while not self._outbox.add(head, data):
             await self._await_outbox(_TAKEN)
-        if self._outbox.may_be_terminated:
+        if self._outbox.awaits_each_answer:
             await self._await_outbox(_ANSWERED)
             self._outbox.check()
 

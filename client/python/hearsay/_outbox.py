@@ -75,7 +75,7 @@ class _Outbox:
         self._waiting: collections.deque[tuple[bytes, Any]] = collections.deque()
         self._bytes = 0
         self._is_sending = self._is_exiting = False
-        self.may_be_terminated = False  # then each post() has to wait for its answer
+        self.awaits_each_answer = False
         self._remarks: collections.deque[Callable[[], None]] = collections.deque()  # each writes to the log
         self._running = threading.Lock()  # held by the thread
         self._alarm = threading.Lock()    # is released to wake it
@@ -132,7 +132,7 @@ class _Outbox:
                 with contextlib.suppress(RuntimeError):  # another caller was quicker
                     self._alarm.release()
             return
-        self.may_be_terminated = _is_pool_process()
+        self.awaits_each_answer = _is_multiprocessing_child()
         self._is_exiting |= _has_program_ended()  # then nobody would wait for a new thread
         if self._is_exiting or not _start_thread(self._run):
             self._run()
@@ -261,10 +261,11 @@ def _has_program_ended() -> bool:
         thread is main or thread.daemon or thread.name == _THREAD_NAME for thread in threading.enumerate()))
 
 
-def _is_pool_process() -> bool:
-    """multiprocessing ends its daemonic processes by SIGTERM, as at the end of `with Pool()`."""
+def _is_multiprocessing_child() -> bool:
+    """Such a process cannot report a failure at its exit: it ends by os._exit(), or in a pool by SIGTERM. Celery's
+    billiard marks its processes as daemonic, but sets no parent."""
     module = sys.modules.get("multiprocessing")
-    return bool(module and module.current_process().daemon)
+    return bool(module and (module.parent_process() or module.current_process().daemon))
 
 
 def _start_thread(target: Callable[[], None]) -> bool:
