@@ -12,12 +12,15 @@ import shutil
 from compat_run import ONLY_WITH_ALL, Job, of_case
 from differences import remove_methods
 from release import ROOT, Build, run, unpack
-from run import known_tests
+from run import compile_shared_modules, known_tests
 
 SUITES = ("e2e", "cluster", "libraries")
 UPGRADE_STEPS = pathlib.Path(__file__).with_name("upgrade_steps.patch")
 SHIPPED = ("client", "config", "packaging", "package.json", "pyproject.toml")
 CACHES = ("go-cache", "resolved")  # tests look for these in their tree's build/
+# These start no daemon, so with the release's libraries they would use nothing of this tree. They run as @new-library.
+WITHOUT_DAEMON = {"test_the_go_module_and_its_tests_compile_for_other_platforms",
+                  "test_mypy_sees_the_types_of_the_installed_module"}
 
 
 def copy_of(old: Build, folder: pathlib.Path) -> pathlib.Path:
@@ -65,6 +68,9 @@ def tests_of(old: Build, new: Build, not_run: set[str]) -> list[Job]:
     released = copy_of(old, place / "released")
     upgraded = with_shipped_files(new, copy_of(old, place / "upgraded"))
     remove_methods(upgraded / "tests", {name for name in not_run if name.startswith("test_")})
+    remove_methods(released / "tests", WITHOUT_DAEMON)
+    for tree in (released, upgraded, ROOT):
+        compile_shared_modules(tree)
 
     def placed(test: Job, suffix: str, tree: pathlib.Path, programs: Build, library: Build) -> Job:
         def moved(text: str) -> str:

@@ -115,10 +115,10 @@ def programs_of(tests: list[Job], build: pathlib.Path) -> list[str]:
     return sorted(programs)
 
 
-def compile_shared_modules() -> None:
+def compile_shared_modules(tree: pathlib.Path = ROOT) -> None:
     """Tests write no bytecode, so each of some 300 starts of Python would compile these again."""
     for folder in ("tests/support", "client/python"):
-        compileall.compile_dir(ROOT / folder, quiet=2)
+        compileall.compile_dir(tree / folder, quiet=2)
 
 
 def count_in(output: str, pattern: str) -> int:
