@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import tomllib
@@ -15,15 +16,25 @@ from support.typed import Typed
 from support.waiting import eventually
 
 
-# Says what Serf gave it.
-HANDLER = '#!/bin/sh\necho "$SERF_EVENT $SERF_USER_EVENT: $(cat)"\n'
+PAGE, SECTION = "docs/start/SERF.md", "Reusing Serf handlers"
+AS_SERF = str(ROOT / "docs/examples/as-serf")
+# Records its arguments, Serf's variables and its input as a line of JSON in the file `seen`, and replies.
+RECORDER = """#!/usr/bin/python3
+import json, os, sys
+variables = {name: value.isdigit() if name.endswith("_LTIME") else value
+             for name, value in os.environ.items() if name.startswith("SERF_")}
+with open("seen", "a") as seen:
+    print(json.dumps([*sys.argv[1:], variables, sys.stdin.read()]), file=seen)
+print("the reply")
+"""
 
 
-class Serf(Typed):
+class WithScripts(Typed):
     def setUp(self):
         super().setUp()
+        if shutil.which("jq") is None:
+            self.skipTest("there is no jq")
         self.alpha, self.beta = self.network_of("alpha", "beta")
-        self.handler = self.program("handler.sh", HANDLER)
 
     def program(self, name, text):
         path = pathlib.Path(self.folder) / "bin" / name
@@ -31,77 +42,124 @@ class Serf(Typed):
         path.chmod(0o755)
         return str(path)
 
-    def test_a_handler_for_events_gets_its_variables(self):
-        handler, = tomllib.loads(printed("docs/start/SERF.md", "Reusing Serf handlers", "toml"))["on"]
-        words = [self.handler if word == "/usr/local/bin/deploy.sh" else word for word in handler["run"]]
-        said = subprocess.run(words, input="v2", text=True, capture_output=True, check=True)
-        self.assertEqual(said.stdout, "user deploy: v2\n")
+    def await_programs(self, count):
+        eventually(lambda: len(self.alpha.call("clients", local=True)["hosts"][0]["clients"]) == count, "the programs")
 
-    def test_a_handler_for_all_events_gets_their_names(self):
-        line = re.search(r"^run = .*/bin/sh.*$", (ROOT / "docs/start/SERF.md").read_text(encoding="utf-8"),
-                         re.M)[0]
-        words = tomllib.loads(line)["run"][:-1] + [self.handler]
-        said = subprocess.run(words, input="v2", text=True, capture_output=True, check=True,
-                              env={**os.environ, "HEARSAY_TOPIC": "two words"})
-        self.assertEqual(said.stdout, "user two words: v2\n")
 
-    def as_serf(self):
-        if shutil.which("jq") is None:
-            self.skipTest("there is no jq")
-        return str(ROOT / "docs/examples/as-serf")
+class Page(WithScripts):
+    def setUp(self):
+        super().setUp()
+        for name in ("deploy", "load", "add", "remove"):
+            self.program(f"{name}.sh", f'#!/bin/sh\nwhile read -r line; do echo "{name} $SERF_EVENT: $line"; done\n')
+
+    def placed(self, text):
+        return text.replace("/usr/local/bin/as-serf", AS_SERF).replace("/usr/local/bin/", f"{self.folder}/bin/")
 
     def line_of_unit(self, key):
-        unit = printed("docs/start/SERF.md", "Reusing Serf handlers", "ini")
-        line = re.search(f"^{key}=-?/usr/bin/(.*)$", unit, re.M)[1]
-        return line.replace("/usr/local/bin/as-serf", self.as_serf()).replace("HANDLER", self.handler)
+        return self.placed(re.search(f"^{key}=-?/usr/bin/(.*)$", printed(PAGE, SECTION, "ini"), re.M)[1])
 
-    def test_a_handler_for_members_first_gets_those_that_are_there(self):
-        self.handler = self.program(
-            "all.sh", '#!/bin/sh\necho "$SERF_EVENT on $SERF_SELF_NAME, $SERF_SELF_ROLE"\ncat\n')
-        self.alpha.call("tags.set", tags=["role=it's a \"db\""])
+    def test_the_handlers_get_their_payload_as_a_line(self):
+        handlers = tomllib.loads(self.placed(printed(PAGE, SECTION, "toml")))["on"]
+        deploy, load = (shlex.quote(shlex.join(handler["run"])) for handler in handlers)
+        self.type(self.alpha, f"hearsay subscribe deploy --exec {deploy} & hearsay answer load --exec {load}")
+        self.await_programs(2)
+        self.beta.call("publish", b"v2", topic="deploy")
+        eventually(lambda: "deploy user: v2\n" in self.said(self.alpha), "the event")
+        line = "hearsay ask --to alpha load cpu"
+        self.assertIn("load query: cpu", self.finish(self.beta, self.type(self.beta, line), line))
+
+    def test_the_unit_first_adds_the_members_that_are_there(self):
         line = self.line_of_unit("ExecStartPost")
         said = self.finish(self.alpha, self.type(self.alpha, line), line)
-        self.assertIn("member-join on alpha, it's a \"db\"\n", said)
-        self.assertIn("\nbeta\t127.0.0.1\t\t\n", said)
+        self.assertEqual([line.split("\t")[0] for line in said.splitlines()],
+                         ["add member-join: alpha", "add member-join: beta"])
+
+    def test_the_unit_runs_only_the_script_for_each_event(self):
+        self.type(self.alpha, self.line_of_unit("ExecStart"))
+        eventually(lambda: self.alpha.call("status")["api"]["subscribers"], "its subscription")
+        self.beta.stop()
+        eventually(lambda: "remove" in self.said(self.alpha), "the goodbye")
+        self.beta.start()
+        eventually(lambda: "add" in self.said(self.alpha), "the return")
+        self.assertEqual([line.split("\t")[0] for line in self.said(self.alpha).splitlines()],
+                         ["remove member-leave: beta", "add member-join: beta"])
+
+    def test_a_script_that_fails_fails_the_run_and_the_next_script_still_runs(self):
+        line = f"HEARSAY_EVENT=member_joined {AS_SERF} 'exit 7' 'echo second'"
+        self.assertEqual(self.type(self.alpha, line).wait(40), 7)
+        self.assertEqual(self.said(self.alpha), "second\n")
 
     def test_a_handler_for_members_gets_addresses_that_others_can_use(self):
-        as_serf = self.as_serf()
         member = {"id": "b", "name": "beta", "self": True, "state": "alive", "tags": {},
                   "addresses": ["[fe80::1%eth0]:4327", "[2001:db8::2]:4327"]}
         folder = pathlib.Path(self.folder) / "other"
         folder.mkdir()
         (folder / "hearsay").write_text(f"#!/bin/sh\necho '{json.dumps({'members': [member]})}'\n")
         (folder / "hearsay").chmod(0o755)
-        said = subprocess.run([as_serf, "cat"], text=True, capture_output=True, check=True,
+        said = subprocess.run([AS_SERF, "cat"], text=True, capture_output=True, check=True,
                               env={"PATH": f"{folder}:{os.environ['PATH']}",
                                    "HEARSAY_EVENT": "member_joined", "HEARSAY_MEMBER": "b"})
         self.assertEqual(said.stdout, "beta\t2001:db8::2\t\t\n")
 
-    def test_a_handler_for_members_gets_their_lines(self):
-        self.type(self.alpha, self.line_of_unit("ExecStart"))
-        eventually(lambda: self.alpha.call("status")["api"]["subscribers"], "its subscription")
-        self.beta.call("tags.set", tags=["role=web", "zone=b"])
-        eventually(lambda: "member-update : beta\t127.0.0.1\tweb\trole=web,zone=b\n"
-                   in self.said(self.alpha), "the update")
-        self.beta.stop()
-        eventually(lambda: "member-leave : beta\t" in self.said(self.alpha), "the goodbye")
 
-
-class Both(Typed):
+class Both(WithScripts):
     """Serf and hearsay on one host."""
 
     def setUp(self):
-        super().setUp()
         if shutil.which("serf") is None:
             self.skipTest("there is no serf")
-        self.alpha, self.beta = self.network_of("alpha", "beta")
+        super().setUp()
         gossip, rpc = reserve_port(), reserve_port()
+        self.address = f"127.0.0.1:{gossip}"
         self.rpc = f"-rpc-addr=127.0.0.1:{rpc}"
-        self.agent = f"serf agent -node=a -bind=127.0.0.1:{gossip} {self.rpc}"
+        self.agent = f"serf agent -node=alpha -bind={self.address} {self.rpc}"
 
     def serf(self, *words):
         return subprocess.run(["serf", words[0], self.rpc, *words[1:]], capture_output=True, text=True,
                               timeout=20, check=False)
+
+    def test_scripts_see_the_same_under_both(self):
+        recorder = self.program("record", RECORDER)
+        handlers = [f"{events}={recorder} {name}" for name, events in (
+            ("updates", "member-update"), ("named", "user:deploy,query:load"), ("any", "user,member-leave"))]
+        tags = ["role=it's-a-db", "my-zone=b"]
+        other_rpc = f"-rpc-addr=127.0.0.1:{reserve_port()}"
+
+        def seen_after(folder, steps):
+            seen = folder / "seen"
+            seen.touch()
+            for step, count in zip(steps, (1, 3, 4, 5, 6), strict=True):
+                step()
+                eventually(lambda: seen.read_text().count("\n") == count, f"run {count} of the script")
+            return [json.loads(line) for line in seen.read_text().splitlines()]
+
+        def serf_of_beta(verb, *words):
+            return subprocess.run(["serf", verb, other_rpc, *words], capture_output=True, check=False, timeout=60)
+
+        options = [*(f"-tag={tag}" for tag in tags), *(f"-event-handler={handler}" for handler in handlers)]
+        self.type(self.beta, f"{self.agent} {shlex.join(options)} & serf agent -node=beta {other_rpc} "
+                             f"-bind=127.0.0.1:{reserve_port()} -retry-join={self.address} -retry-interval=1s")
+        eventually(lambda: "beta" in self.serf("members").stdout and serf_of_beta("members").returncode == 0, "Serf")
+        under_serf = seen_after(self.beta.folder, [
+            lambda: serf_of_beta("tags", "-set", "role=web"),
+            lambda: serf_of_beta("event", "-coalesce=false", "deploy", "v2"),
+            lambda: serf_of_beta("event", "-coalesce=false", "two words"),
+            lambda: serf_of_beta("query", "-timeout=2s", "load", "cpu\n"),
+            lambda: serf_of_beta("leave")])
+
+        self.alpha.call("tags.set", tags=tags)
+        command = shlex.quote(shlex.join([AS_SERF, *handlers]))
+        self.type(self.alpha, f"hearsay events --exec {command} & hearsay answer load --exec {command} & "
+                              f"hearsay subscribe deploy 'two words' --exec {command}")
+        eventually(lambda: self.alpha.call("status")["api"]["subscribers"] == 2, "the subscriptions")
+        self.await_programs(2)
+        under_hearsay = seen_after(self.alpha.folder, [
+            lambda: self.beta.call("tags.set", tags=["role=web"]),
+            lambda: self.beta.call("publish", b"v2", topic="deploy"),
+            lambda: self.beta.call("publish", b"", topic="two words"),
+            lambda: self.beta.call("ask", b"cpu\n", topic="load"),
+            self.beta.stop])
+        self.assertEqual(under_hearsay, under_serf)
 
     def test_events_of_serf_become_messages(self):
         option = re.search("-event-handler '.*'",
