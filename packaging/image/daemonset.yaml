@@ -31,6 +31,17 @@ data:
     #read = ["orders/*"]
     #publish = ["invoices/*"]
 ---
+# GKE starts a pod of a critical priority class only in a namespace that has a quota for that class.
+apiVersion: v1
+kind: ResourceQuota
+metadata:
+  name: hearsay
+spec:
+  hard: {pods: 1G}  # no real limit, since other pods of this class in the namespace count too
+  scopeSelector:
+    matchExpressions:
+      - {scopeName: PriorityClass, operator: In, values: [system-node-critical]}
+---
 apiVersion: apps/v1
 kind: DaemonSet
 metadata:

@@ -47,6 +47,11 @@ class Recipes(Case):
             host.stop()
             self.assertNotEqual(host.command(*words).returncode, 0)
 
+    def test_the_priority_class_has_a_quota_before_the_pods_are_made(self):
+        priority = re.search(r"priorityClassName: (\S+)", DAEMONSET)[1]
+        quota, = (part for part in DAEMONSET.partition("kind: DaemonSet")[0].split("---") if "ResourceQuota" in part)
+        self.assertIn(f"{{scopeName: PriorityClass, operator: In, values: [{priority}]}}", quota)
+
     def test_they_name_the_image_of_this_version(self):
         version = (ROOT / "config/version.txt").read_text().strip()
         self.assertEqual(set(re.findall(r"image: hearsay:(.*)", COMPOSE + DAEMONSET)), {version})
