@@ -1,6 +1,10 @@
 "use strict";
 
+const { setTimeout: sleep } = require("node:timers/promises");
+const { RETRY_PAUSE_MS, abortable, onAbort } = require("./connection");
+const { HearsayError } = require("./errors");
 const { PAYLOAD_MAX } = require("./options");
+const { takeStatusCode } = require("./status");
 const { check } = require("./stream");
 const { Turns } = require("./turns");
 
@@ -10,6 +14,8 @@ const { Turns } = require("./turns");
 
 const OPEN_MAX = 16384; // questions of one connection, in the daemon
 const OPEN_BYTES_MAX = 32 << 20; // so that one client leaves room in the daemon's api.memory
+const TIMEOUT_MIN = 0.1; // seconds; the daemon refuses less
+const TIMEOUT_DEFAULT = 10; // the daemon's
 
 /**
  * The questions of a client, which share one connection. Beyond the daemon's limits they wait here for their turn,
@@ -29,14 +35,78 @@ class Asker {
   }
 
   /**
+   * Asks all hosts that the request selects. Its timeout may be any remainder of a deadline.
    * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
+   */
+  ask(request, payload, signal) {
+    if (request.timeout <= 0) throw timedOut();
+    if (request.timeout < TIMEOUT_MIN) request.timeout = TIMEOUT_MIN;
+    return abortable(this.#ask(request, payload, signal), signal);
+  }
+
+  /**
+   * Asks one responder, likewise, and returns the answer if that is "ok".
+   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
+   */
+  askOne(request, payload, signal) {
+    if (request.timeout <= 0) throw timedOut();
+    if (request.timeout < TIMEOUT_MIN) return this.#askBriefly(request, payload, signal);
+    if (request.wait_for_responder) return this.#askUntilTaken(request, payload, signal);
+    return this.#askOne(request, payload, signal);
+  }
+
+  /** @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal] @param {number} [until] */
+  async #askOne(request, payload, signal, until) {
+    const { answers: [answer] } = await abortable(this.#ask(request, payload, signal, until), signal);
+    if (answer?.status === "ok") return answer;
+    if (answer && answer.status !== "nobody") throw failureOf(answer);
+    throw new HearsayError("no_responders", `no program answers ${request.topic}`);
+  }
+
+  /**
+   * Enforces a timeout that is below the daemon's minimum.
+   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
+   */
+  async #askBriefly(request, payload, signal) {
+    const brief = new AbortController();
+    const timer = setTimeout(() => brief.abort(timedOut()), request.timeout * 1000);
+    const stopListening = onAbort(signal, () => brief.abort(signal?.reason));
+    try {
+      return await this.#askOne({ ...request, timeout: TIMEOUT_MIN }, payload, brief.signal);
+    } finally {
+      clearTimeout(timer);
+      stopListening();
+    }
+  }
+
+  /**
+   * Repeats the request for as long as no responder has started on it.
+   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
+   */
+  async #askUntilTaken(request, payload, signal) {
+    const until = performance.now() + (request.timeout ?? TIMEOUT_DEFAULT) * 1000;
+    for (;;) {
+      try {
+        return await this.#askOne(request, payload, signal, until);
+      } catch (error) {
+        const hasTime = until - performance.now() >= RETRY_PAUSE_MS + TIMEOUT_MIN * 1000;
+        if (!(error instanceof HearsayError && error.retryable && hasTime) || signal?.aborted) throw error;
+      }
+      await abortable(sleep(RETRY_PAUSE_MS), signal);
+    }
+  }
+
+  /**
+   * With `until`, a time of performance.now(), the wait for the daemon counts against the request's timeout.
+   * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal] @param {number} [until]
    * @returns {Promise<import("./index").Answers>}
    */
-  async ask(request, payload, signal) {
+  async #ask(request, payload, signal, until) {
     let frames;
     while (!frames) {
       signal?.throwIfAborted();
-      if (!this.#ready?.isOpen) this.#ready = await this.#shared();
+      if (!this.#ready?.isOpen) this.#ready = await (until ? reachedBy(until, this.#shared()) : this.#shared());
+      if (until) request.timeout = Math.max((until - performance.now()) / 1000, TIMEOUT_MIN);
       frames = await this.#collect(this.#ready, request, payload, signal);
     }
     check(this.#context, frames[0].line);
@@ -60,7 +130,29 @@ class Asker {
 /** @param {Frame} frame @returns {import("./index").Answer} */
 function answerOf({ line, payload, peer: { host, name, label } = line }) {
   const { status, headers = {}, retryable = false } = line;
-  return { status, payload, headers, host, name, label, retryable };
+  const statusCode = takeStatusCode(status, headers, retryable);
+  return { status, payload, headers, host, name, label, retryable, statusCode };
+}
+
+/** @param {import("./index").Answer} answer whose status is not "ok" */
+function failureOf(answer) {
+  const { label, status, payload, retryable, statusCode } = answer;
+  const text = [label, status, payload.toString()].filter(Boolean).join(": ");
+  return Object.assign(new HearsayError("no_answer", text), { answer, retryable, statusCode });
+}
+
+/** The error for a deadline that the library enforces. It is that of the daemon's timeout, without a host. */
+function timedOut() {
+  return failureOf(answerOf({ line: { status: "silent", host: "", name: "", label: "" }, payload: Buffer.alloc(0) }));
+}
+
+/** @param {number} until @param {Promise<Multiplexer>} opening @returns {Promise<Multiplexer>} */
+function reachedBy(until, opening) {
+  return new Promise((resolve, reject) => {
+    const giveUp = () => reject(new HearsayError("unavailable", "cannot reach the daemon in time"));
+    const timer = setTimeout(giveUp, Math.min(until - performance.now(), 2 ** 31 - 1));
+    opening.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
 }
 
 module.exports = { Asker, OPEN_MAX };

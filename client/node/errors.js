@@ -1,5 +1,7 @@
 "use strict";
 
+const { statusOfError } = require("./status");
+
 // For errors that are made without a reply, which says itself whether it is retryable.
 const RETRYABLE = ["unavailable", "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders"];
 
@@ -10,6 +12,8 @@ class HearsayError extends Error {
     this.name = "HearsayError";
     this.code = code;
     this.retryable = retryable;
+    /** @type {number} */
+    this.statusCode = statusOfError(code);
   }
 }
 

@@ -39,6 +39,9 @@ export class HearsayError extends Error {
   readonly code: string;
   /** The call did nothing, and may succeed after a pause. */
   readonly retryable: boolean;
+  /** The StatusCode of a request that has failed with this error. */
+  readonly statusCode: number;
+  /** An error reply has its text in `payload`, and its `headers`. */
   readonly answer?: Answer;
   readonly count?: number;
   readonly cause?: unknown;
@@ -47,6 +50,22 @@ export class HearsayError extends Error {
 /** Thrown by the handler of a job, it fails the job without another attempt. */
 export class PermanentFailure extends Error {
   name: string;
+}
+
+/** How a request has ended. The codes are gRPC's: https://grpc.io/docs/guides/status-codes/ says when to use which. */
+export const StatusCode: Readonly<{
+  OK: 0, CANCELLED: 1, UNKNOWN: 2, INVALID_ARGUMENT: 3, DEADLINE_EXCEEDED: 4, NOT_FOUND: 5, ALREADY_EXISTS: 6,
+  PERMISSION_DENIED: 7, RESOURCE_EXHAUSTED: 8, FAILED_PRECONDITION: 9, ABORTED: 10, OUT_OF_RANGE: 11, UNIMPLEMENTED: 12,
+  INTERNAL: 13, UNAVAILABLE: 14, DATA_LOSS: 15, UNAUTHENTICATED: 16,
+}>;
+
+/**
+ * Thrown by the handler of a question, it fails the request with a code. Anything else is UNKNOWN, also the error of a
+ * nested request: a mistake of this program is none of its caller.
+ */
+export class StatusError extends Error {
+  constructor(statusCode: number, message: string);
+  readonly statusCode: number;
 }
 
 /** A string is sent as UTF-8. */
@@ -95,13 +114,18 @@ export interface SubscribeOptions extends Abortable {
 }
 
 export interface AskOptions extends Addressed {
-  /** How long a host may be silent, which responders get as their deadline. The default is 10,000. */
+  /**
+   * How long a host may be silent, which responders get as their deadline. The default is 10,000. With 0 or less the
+   * call fails at once with `no_answer`, so a handler can pass on `question.deadline.getTime() - Date.now()`.
+   */
   timeoutMs?: number;
 }
 
 export interface AskOneOptions extends AskOptions {
   /** Another responder may be tried although the first may have started. */
   retry?: boolean;
+  /** Waits for a responder and for the daemon, and repeats the request after each `retryable` error, within its time. */
+  waitForResponder?: boolean;
 }
 
 export interface AnswerOptions extends Abortable {
@@ -203,11 +227,15 @@ export interface Question extends Host {
   topic: string;
   payload: Buffer;
   headers: Record<string, string>;
-  /** For the handler to fill. They go with the answer. */
+  /** For the handler to fill. They go with the answer or the error. */
   replyHeaders: Record<string, string | undefined>;
   /** The key of the host that asks. */
   publisher: string;
   sealed: boolean;
+  /** The asker's Unix user, or "" unless its host says so. It is only as trustworthy as that host. */
+  user: string;
+  /** The roles of the asker's host. */
+  roles: string[];
   /** When the asker's timeout runs out. */
   deadline: Date;
   /** Aborts at the deadline, when the asker gives up, or when the connection ends. */
@@ -222,6 +250,8 @@ export interface Answer extends Host {
   host: string;
   /** No program has started on the question, as when all were overloaded. */
   retryable: boolean;
+  /** A StatusCode. */
+  statusCode: number;
 }
 
 export interface Answers {

@@ -14,6 +14,7 @@ const { Publisher } = require("./publisher");
 const { queuesOf } = require("./queues");
 const { Responder } = require("./responder");
 const { usualSocket } = require("./socket");
+const { StatusCode, StatusError } = require("./status");
 const { Stream, check, seconds } = require("./stream");
 const { subscribe } = require("./subscription");
 const { TrackingSocket } = require("./tracking-socket");
@@ -126,18 +127,15 @@ class Client {
   /** @type {Api["ask"]} */
   async ask(topic, payload = "", options = {}) {
     checkOptions(options, ...ASK_OPTIONS);
-    return this.#ask({ topic }, payload, options);
+    const bytes = bytesOf(payload);
+    return this.#asker.ask(askRequest(topic, undefined, bytes, options), bytes, options.signal);
   }
 
   /** @type {Api["askOne"]} */
   async askOne(topic, payload = "", options = {}) {
-    checkOptions(options, ...ASK_OPTIONS, "retry");
-    const { retry } = options;
-    const { answers: [answer] } = await this.#ask({ topic, one: true, retry }, payload, options);
-    if (!answer || answer.status === "nobody") throw new HearsayError("no_responders", `no program answers ${topic}`);
-    if (answer.status === "ok") return answer;
-    const text = [answer.label, answer.status, answer.payload.toString()].filter(Boolean).join(": ");
-    throw Object.assign(new HearsayError("no_answer", text), { answer, retryable: answer.retryable });
+    checkOptions(options, ...ASK_OPTIONS, "retry", "waitForResponder");
+    const bytes = bytesOf(payload);
+    return await this.#asker.askOne(askRequest(topic, true, bytes, options), bytes, options.signal);
   }
 
   /** @type {Api["answer"]} */
@@ -266,22 +264,25 @@ class Client {
       if (isForAsking) check(this.#context, await opened.call({ op: "short" }));
     } catch (error) {
       opened.close(error);
-      throw error;
+      // A daemon that stops may close a new connection unread.
+      const isUnread = error instanceof HearsayError && error.code === "disconnected";
+      throw isUnread ? new HearsayError("unavailable", `cannot reach the daemon: ${error.message}`) : error;
     }
     return opened;
   }
+}
 
-  /** @param {Line} keys @param {import("./index").Payload} payload @param {import("./index").AskOptions} options */
-  #ask({ topic, one, retry }, payload, { to, sealed, headers, timeoutMs, signal }) {
-    const bytes = bytesOf(payload);
-    // It has the id that is set later, since an object that is spread or grows takes several times as long.
-    const request = {
-      op: sealed ? "ask.sealed" : "ask", id: 0, topic, one, retry, size: bytes.length, headers: headersOf(headers),
-      timeout: seconds(timeoutMs), while_connected: true,
-    };
-    if (to !== undefined || sealed) Object.assign(request, selection(to, sealed));
-    return abortable(this.#asker.ask(request, bytes, signal), signal);
-  }
+/**
+ * @param {string} topic @param {true | undefined} one @param {Buffer} bytes
+ * @param {import("./index").AskOneOptions} options
+ */
+function askRequest(topic, one, bytes, { to, sealed, headers, timeoutMs, retry, waitForResponder }) {
+  // It has the id that is set later, since an object that is spread or grows takes several times as long.
+  const request = {
+    op: sealed ? "ask.sealed" : "ask", id: 0, topic, one, retry, size: bytes.length, headers: headersOf(headers),
+    timeout: seconds(timeoutMs), while_connected: true, wait_for_responder: waitForResponder || undefined,
+  };
+  return to !== undefined || sealed ? Object.assign(request, selection(to, sealed)) : request;
 }
 
 /**
@@ -362,4 +363,4 @@ function selection(to, sealed) {
   return keys;
 }
 
-module.exports = { connect, HearsayError, PermanentFailure };
+module.exports = { connect, HearsayError, PermanentFailure, StatusCode, StatusError };

@@ -15,7 +15,7 @@ const TYPES = {
   ordered: "boolean", restartWaitMs: "number", retry: "boolean", retryDelayMs: "number", runMaxMs: "number",
   sealed: "boolean", signal: "object", sinceMs: "number", socket: "string", startWaitMs: "number", state: "string",
   stop: "boolean", timeoutMs: "number", to: "string or array", topic: "string", topics: "string or array",
-  wait: "boolean",
+  wait: "boolean", waitForResponder: "boolean",
 };
 
 /** @param {unknown} value */

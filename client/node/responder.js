@@ -6,6 +6,7 @@ const { onAbort } = require("./connection");
 const { HearsayError } = require("./errors");
 const { Handlers } = require("./handlers");
 const { PAYLOAD_MAX, bytesOf, checkOptions, headersOf } = require("./options");
+const { STATUS_HEADER, StatusCode, StatusError } = require("./status");
 const { Stream } = require("./stream");
 const { Turns } = require("./turns");
 
@@ -109,13 +110,13 @@ class Responder {
 
   /** @param {Open} open @param {Frame} frame */
   async #respond(open, { line, payload, peer }) {
-    const { question: id, topic, headers = {}, sealed = false } = line;
-    const { host: publisher, name, label } = /** @type {import("./connection").Line} */ (peer);
+    const { question: id, topic, headers = {}, sealed = false, user = "" } = line;
+    const { host: publisher, name, label, roles = [] } = /** @type {import("./connection").Line} */ (peer);
     const timeoutMs = line.timeout * 1000;
     const wait = new Wait();
     /** @type {Question} */
     const question = {
-      id, topic, payload, headers, publisher, name, label, sealed, replyHeaders: {},
+      id, topic, payload, headers, publisher, name, label, sealed, user, roles: [...roles], replyHeaders: {},
       deadline: new Date(Date.now() + timeoutMs),
       get signal() {
         return wait.signal;
@@ -141,7 +142,7 @@ class Responder {
       const request = { op: "reply", id, question: id, size: answer.length, headers: headersOf(question.replyHeaders) };
       if (!isOverdue) reply(open, request, answer);
     } catch (error) {
-      if (!isOverdue) fail(open, id, error instanceof Error ? error.message : inspect(error));
+      if (!isOverdue) replyError(open, id, error, question.replyHeaders);
     }
     clearTimeout(timer);
   }
@@ -175,7 +176,26 @@ function reply(open, request, payload) {
   pingIfDone(open);
 }
 
-/** @param {Open} open @param {string} question @param {string} text */
+/**
+ * Sends what a handler has thrown.
+ * @param {Open} open @param {string} id @param {unknown} error @param {Question["replyHeaders"]} replyHeaders
+ */
+function replyError(open, id, error, replyHeaders) {
+  const text = error instanceof Error ? error.message : inspect(error);
+  const code = error instanceof StatusError ? error.statusCode : StatusCode.UNKNOWN;
+  try {
+    const bytes = Buffer.from(text).subarray(0, PAYLOAD_MAX);
+    const headers = { ...headersOf(replyHeaders), [STATUS_HEADER]: `${code}` };
+    reply(open, { op: "reply", id, question: id, size: bytes.length, failed: true, headers }, bytes);
+  } catch {
+    fail(open, id, text); // its headers cannot be written
+  }
+}
+
+/**
+ * Sends an error reply of this library. It has no headers, for which the daemon could refuse it.
+ * @param {Open} open @param {string} question @param {string} text
+ */
 function fail(open, question, text) {
   const bytes = Buffer.from(text).subarray(0, PAYLOAD_MAX);
   reply(open, { op: "reply", id: FAILURE_PREFIX + question, question, size: bytes.length, failed: true }, bytes);

@@ -67,7 +67,7 @@ func reply(w http.ResponseWriter, status int, text string, err error) {
 		fmt.Fprintln(w, text)
 	case hearsay.Retryable(err):
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
-	case errors.As(err, &answer) && answer.Status == "error":
+	case errors.As(err, &answer) && answer.StatusCode == hearsay.StatusNotFound:
 		http.Error(w, string(answer.Payload), http.StatusBadRequest)
 	default:
 		http.Error(w, err.Error(), http.StatusBadGateway)

@@ -2,12 +2,12 @@
 // Ships its share of the orders, and knows the prices.
 
 const { setTimeout: sleep } = require("node:timers/promises");
-const { connect } = require("hearsay");
+const { StatusCode, StatusError, connect } = require("hearsay");
 
 const PRICES = new Map([["tea", "3.50"], ["coffee", "4.20"], ["cocoa", "3.90"]]);
 
 function price({ payload }) {
-  if (!PRICES.has(`${payload}`)) throw new Error(`there is no ${payload}`);
+  if (!PRICES.has(`${payload}`)) throw new StatusError(StatusCode.NOT_FOUND, `there is no ${payload}`);
   return PRICES.get(`${payload}`);
 }
 

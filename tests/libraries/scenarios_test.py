@@ -15,6 +15,9 @@ message.
     done, fail                  confirms that job, or ends it as a failed attempt
     drain                       leaves the group in order
     request TOPIC TRACEPARENT   asks one responder: `PAYLOAD TRACEPARENT` of its answer
+    call TOPIC MS [wait]        asks one responder within that time, and with `wait` waits for one:
+                                `STATUS_CODE TEXT WHY`, the last from the reply's header `why`; - for none
+    insist TOPIC                asks one responder, and waits for one, again and again until the answer is `stop`
     send TOPIC COUNT MS         opens so many requests to one responder, each with that deadline, and does not wait
     collect TOPIC               waits for those: how many were `ANSWERED RETRYABLE FAILED`
     abandon TOPIC               cancels those, and keeps the client open
@@ -53,6 +56,10 @@ The payload of a request tells the handler of `answer` what to do:
     deadline                    answers the seconds that are left
     wait                        waits until the request is cancelled or past its deadline
     ask TOPIC                   asks one responder in turn, and passes its answer on
+    relay TOPIC                 likewise, with the rest of its own deadline
+    nest                        asks `gate` and `backend`, publishes on t/nested, enqueues into q, and answers `done`
+    fail CODE [HEADER]          fails with that status code, or none for 0, the text `as told` and the header why=told
+    who                         answers `USER ROLES` of the caller; the roles have commas between them, or are -
 
 With --routed after the language, every topic is routed, and each network has idle hosts for the routes to spare.
 """
@@ -60,6 +67,7 @@ import collections
 import contextlib
 import json
 import os
+import pwd
 import re
 import select
 import signal
@@ -156,6 +164,14 @@ class LaterDaemon(Proxy):
 
     def reply(self, data):
         return data.replace(b"bad_topic", b"new_error").replace(b'"retryable":false', b'"retryable":true')
+
+
+class DeafDaemon(Proxy):
+    """Once it `is_deaf` it drops all requests, so only the library can end a call."""
+    is_deaf = False
+
+    def request(self, data):
+        return b"" if self.is_deaf else data
 
 
 class CountingDaemon(Proxy):
@@ -1058,7 +1074,7 @@ class Leases(WithQueue):
         self.assertEqual([Program(self, daemon)("retryable \x01") for daemon in daemons], ["0", "1"])
 
 
-class Requests(unittest.TestCase):
+class WithPeers(unittest.TestCase):
     """The program runs on one host, and its peers on the other."""
 
     def setUp(self):
@@ -1083,6 +1099,8 @@ class Requests(unittest.TestCase):
         self.await_responder(self.there, "service")
         return self.peer()
 
+
+class Requests(WithPeers):
     def test_hanging_requests_hold_up_no_other(self):
         hanging, healthy = self.responder("hanging"), self.responder("healthy")
         self.assertEqual(self.program(f"send hanging 64 {HOUR_MS}"), "ok")
@@ -1210,6 +1228,151 @@ class Requests(unittest.TestCase):
                 questions.append(line["question"])
         answered = [numbers[question] for question in questions]
         self.assertGreaterEqual(sum(number >= 90 for number in answered), 0.9 * 60 / SLACK, answered)
+
+
+class Calls(WithPeers):
+    """Status codes, deadlines, the caller's identity, and restarts."""
+
+    def test_error_reply_reaches_the_caller_with_code_text_and_headers(self):
+        responder = self.responder("service")
+        for sent, code in ("5", 5), ("16", 16), (None, 2), ("0", 2), ("17", 2), ("five", 2):
+            self.program.tell(f"call service {HOUR_MS}")
+            responder.send(b"no cake", op="reply", question=responder.questions(1)[0]["question"], failed=True,
+                           headers={"why": "sold", **({"grpc-status": sent} if sent else {})})
+            self.assertEqual(self.program.answer(), f"{code} no cake sold")
+
+    def test_failure_that_no_responder_has_made_has_a_code(self):
+        self.assertEqual(self.program("call service 5000"), "14 - -")
+        responder = self.responder("service")
+        self.assertEqual(self.program("call service 300"), "4 - -")
+        responder.questions(1)
+        self.program.tell(f"call service {HOUR_MS}")
+        responder.questions(1)
+        self.here.kill()
+        self.assertEqual(self.program.answer(), "14 - -")
+
+    def test_handler_fails_with_code_text_and_headers(self):
+        asker = self.asker(limit=1)
+        for given, code in (5, "5"), (0, "2"):
+            asker.request("service", f"fail {given}")
+            status, text, line = asker.outcome()
+            self.assertEqual((status, {"grpc-status": "2", **line["headers"]}),
+                             ("error", {"why": "told", "grpc-status": code}))
+            self.assertRegex(text, "^as told$" if given else "as told")
+
+    @unittest.skipIf(LANGUAGE == "c", "it refuses the header when that is set")
+    def test_error_whose_headers_are_refused_still_ends_the_request(self):
+        asker = self.asker(limit=1)
+        asker.request("service", "fail 5 no/name")
+        self.assertEqual(asker.outcome()[0], "error")
+
+    def test_code_of_a_nested_request_is_not_passed_on(self):
+        backend, asker = self.responder("backend"), self.asker(limit=1)
+        asker.request("service", "ask backend")
+        backend.send(op="reply", question=backend.questions(1)[0]["question"], failed=True,
+                     headers={"grpc-status": "3"})
+        status, _, line = asker.outcome()
+        self.assertEqual((status, line.get("headers", {}).get("grpc-status", "2")), ("error", "2"))
+
+    def test_deadline_below_the_minimum_of_the_daemon_works_and_is_enforced(self):
+        daemon = self.enterContext(DeafDaemon(self.here))
+        self.addCleanup(daemon.shutdown)
+        self.assertEqual(Program(self, self.here)("answer service 4"), "ok")
+        program = Program(self, daemon)
+        eventually(lambda: program("call service 90") == "0 done -", "an answer within 90 ms")
+        daemon.is_deaf = True
+        self.assertEqual(program("call service 50"), "4 - -")
+
+    def test_expired_deadline_fails_without_a_request(self):
+        responder = self.responder("service")
+        self.assertEqual([self.program(f"call service {left}") for left in ("0", "-5", "-5 wait")], ["4 - -"] * 3)
+        self.program.tell(f"call service {HOUR_MS}")
+        first, = responder.questions(1)
+        self.assertGreater(first["timeout"], 3000)
+
+    def test_handler_hands_on_its_deadline(self):
+        backend, asker = self.responder("backend"), self.asker(limit=1)
+        asker.request("service", "relay backend", timeout=500)
+        self.assertTrue(400 < backend.questions(1)[0]["timeout"] <= 500)
+
+    def test_handler_learns_the_user_and_the_roles_of_its_caller(self):
+        def caller():
+            asker.request("service", "who")
+            return asker.outcome()[1]
+
+        asker, user = self.asker(limit=1), pwd.getpwuid(os.geteuid()).pw_name
+        self.assertEqual(caller(), f"{user} -")
+        with hearsay.Client(self.here.path) as admin:
+            for role in "db", "web":
+                admin.call("network.role", member=self.there.name, name=role)
+        eventually(lambda: caller() == f"{user} db,web", "the roles")
+
+    def test_caller_waits_for_a_responder_until_its_deadline(self):
+        self.assertEqual(self.program("call service 500 wait"), "14 - -")
+        self.program.tell(f"call service {HOUR_MS} wait")
+        self.assertFalse(self.program.has_answer(0.3))
+        responder = self.responder("service")
+        responder.reply(responder.questions(1), "3.50")
+        self.assertEqual(self.program.answer(), "0 3.50 -")
+
+    def test_caller_waits_for_its_daemon_until_its_deadline(self):
+        responder = self.responder("service")
+        self.program.tell(f"call absent {HOUR_MS} wait")
+        self.assertFalse(self.program.has_answer(0.5 * SLACK))
+        self.here.stop()
+        self.here.start()
+        responder.call("answer", topics=["absent"])
+        question, = responder.questions(1)
+        self.assertLess(question["timeout"], 3599.9)
+        responder.reply([question], "3.50")
+        self.assertEqual(self.program.answer(), "0 3.50 -")
+        self.here.stop()
+        began = time.monotonic()
+        self.assertEqual(self.program("call service 500 wait"), "14 - -")
+        self.assertLess(time.monotonic() - began, 25, "the usual wait for a daemon is 30 seconds")
+
+    def test_caller_that_waits_loses_no_call_while_its_daemon_restarts(self):
+        def count(question):
+            calls.append(question.id)
+            return said
+
+        calls, said = [], "again"
+        self.enterContext(hearsay.Client(self.there.path)).answer("service", count)
+        self.program.tell("insist service")
+        for _ in range(3):
+            before = len(calls)
+            eventually(lambda: len(calls) > before + 3 or self.program.has_answer(), "some calls")
+            self.here.stop()
+            self.here.start()
+        said = "stop"
+        self.assertEqual(self.program.answer(), "ok")
+
+    def test_handler_asks_publishes_and_enqueues_while_its_daemon_stops(self):
+        def is_stopping():
+            try:
+                with hearsay.Client(self.here.path, reconnect=False) as stranger:
+                    return not stranger.publish("t/probe", "")
+            except hearsay.Error:
+                return True
+
+        far = self.enterContext(hearsay.Client(self.there.path))
+        far.create_queue("q")
+        far.answer("backend", lambda _: "")
+        messages = far.subscribe("t/nested")
+        self.await_responder(self.here, "backend")
+        with hearsay.Client(self.here.path) as near:
+            eventually(near.queues, "the queue")
+        gate, asker = self.responder("gate"), self.asker(limit=1)
+        asker.request("service", "nest")
+        held = gate.questions(1)
+        (stopping := threading.Thread(target=self.here.stop)).start()
+        eventually(is_stopping, "the daemon to stop")
+        gate.reply(held)
+        self.assertEqual(asker.outcome()[:2], ("ok", "done"))
+        self.assertTrue(messages.receive(PATIENCE))
+        stopping.join()
+        self.here.start()
+        eventually(lambda: far.queue_jobs("q"), "the job")
 
 
 if __name__ == "__main__":

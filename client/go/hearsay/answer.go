@@ -27,12 +27,16 @@ type Question struct {
 	Publisher string // the key of the host that asks
 	Host
 	Sealed bool // it came encrypted end to end, and so does the answer go
-	// ReplyHeaders is an empty map for the handler to fill. It goes with the answer.
+	// ReplyHeaders is an empty map for the handler to fill. It goes with the answer or the error.
 	ReplyHeaders Headers `json:"-"`
+	// User is the asker's Unix user, if its host says so. It is only as trustworthy as that host.
+	User  string
+	Roles []string // of the asker's host
 }
 
-// Handler returns an answer of up to 1 MiB, or an error whose text goes to the asker. Its context
-// has the asker's deadline, and ends sooner if the asker gives up or the connection ends.
+// Handler returns an answer of up to 1 MiB, or an error whose text goes to the asker; a *StatusError
+// also has a code. Its context has the asker's deadline, and ends sooner if the asker gives up or the
+// connection ends.
 type Handler func(context.Context, *Question) ([]byte, error)
 
 // AnswerOptions configures Answer.
@@ -141,7 +145,7 @@ func (r *Responder) handle(on *conn, f *frame) error {
 		r.noteReply(open, f)
 	case "question":
 		q := &openQuestion{Question: Question{ID: f.Question, Payload: f.payload, Publisher: f.peer.ID,
-			Host: f.peer.Host, ReplyHeaders: Headers{}}}
+			Host: f.peer.Host, ReplyHeaders: Headers{}, Roles: append([]string(nil), f.peer.Roles...)}}
 		if err := readMembers(f.line, q.target); err != nil {
 			return err
 		}
@@ -171,6 +175,8 @@ func (q *openQuestion) target(key []byte) any {
 		return &q.Publisher
 	case "sealed":
 		return &q.Sealed
+	case "user":
+		return &q.User
 	case "timeout":
 		return &q.timeout
 	}
@@ -267,18 +273,19 @@ func (r *Responder) respond(open *openQuestions, q *openQuestion) {
 	if err == nil && len(answer) > payloadMax {
 		err = fmt.Errorf("an answer has at most 1 MiB, not %d bytes", len(answer))
 	}
-	if err == nil {
-		d := newDraft()
-		d.addText("op", "reply")
-		d.addText("id", id)
-		d.addText("question", id)
-		d.addInt("size", len(answer))
-		if len(q.ReplyHeaders) > 0 {
-			d.add("headers", q.ReplyHeaders)
-		}
-		err = open.on.sendDraft(open.on.ctx, d, answer, q.isAlone)
-	}
+	d, headers := newDraft(), q.ReplyHeaders
+	d.addText("op", "reply")
+	d.addText("id", id)
+	d.addText("question", id)
 	if err != nil {
+		answer, headers = textOf(err), errorHeaders(headers, err)
+		d.add("failed", true)
+	}
+	d.addInt("size", len(answer))
+	if len(headers) > 0 {
+		d.add("headers", headers)
+	}
+	if err := open.on.sendDraft(open.on.ctx, d, answer, q.isAlone); err != nil {
 		fail(open.on, id, err)
 	}
 	open.remove(id)
@@ -298,8 +305,11 @@ func (r *Responder) run(ctx context.Context, question *Question) ([]byte, error)
 	return r.handler(ctx, question)
 }
 
+func textOf(err error) []byte { return []byte(fmt.Sprintf("%.65536s", err)) }
+
+// fail sends an error reply of this library. It has no headers, for which the daemon could refuse it.
 func fail(on *conn, question string, err error) {
-	text := []byte(fmt.Sprintf("%.65536s", err))
+	text := textOf(err)
 	r := request{"op": "reply", "id": failurePrefix + question, "question": question, "size": len(text), "failed": true}
 	// This fails only when the connection has ended, and the daemon then accounts for the question.
 	_ = on.send(on.ctx, r, text)

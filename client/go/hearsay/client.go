@@ -283,6 +283,9 @@ func (c *Client) muxOf(ctx context.Context, l *lane) (*mux, error) {
 		if err == nil {
 			err = c.check(reply)
 		}
+		if err == ErrDisconnected { // a daemon that stops may close a new connection unread
+			err = fmt.Errorf("%w: it has closed the connection", ErrUnavailable)
+		}
 		if err != nil {
 			m.close()
 			return nil, err

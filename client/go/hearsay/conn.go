@@ -52,6 +52,7 @@ type frame struct {
 type peer struct {
 	ID string `json:"host"`
 	Host
+	Roles []string
 }
 
 func (f *frame) target(key []byte) any {

@@ -55,13 +55,15 @@ from ._ask_one import ask_one, ask_one_async
 from ._async_client import AsyncClient, Service, Worker
 from ._client import Client
 from ._connection import SOCKET, _Connection, _socket_path, set_program_name  # noqa: F401
-from ._errors import Closed, Error, NoAnswer, NotRunning, PermanentFailure, PostFailed, Refused, TooOld, Unanswered
+from ._errors import (Closed, Error, NoAnswer, NotRunning, PermanentFailure, PostFailed, Refused, StatusError, TooOld,
+                      Unanswered)
 from ._jobs import AsyncJobs, Job, Jobs, jobs, jobs_async
 from ._protocol import ANSWER_TIMEOUT, PUBLISH_MAX  # noqa: F401
 from ._records import Answer, Enqueued, Event, Kept, Message, Value
 from ._responder import Question, Questions, answer, questions
 from ._run import Run, run, run_results
 from ._run_plan import Result
+from ._status import StatusCode
 from ._subscriptions import (AsyncEvents, AsyncSubscription, Events, Subscription, events, events_async, follow,
                              follow_async, subscribe, subscribe_async)
 from ._threads import ThreadService, ThreadWorker
@@ -74,9 +76,9 @@ __all__ = ["Answer", "Answers", "AsyncEvents", "AsyncSubscription", "Client", "C
            "Result", "Run", "run", "run_results", "TooOld",
            "AsyncJobs", "Job", "Jobs", "Unanswered", "ask_one", "ask_one_async", "jobs", "jobs_async",
            "AnswerList", "AsyncClient", "AsyncValues", "Service", "Worker", "Enqueued", "PermanentFailure",
-           "set_program_name", "PostFailed", "ThreadService", "ThreadWorker"]
+           "set_program_name", "PostFailed", "ThreadService", "ThreadWorker", "StatusCode", "StatusError"]
 
 # Tracebacks and pickles name these as in every release. Their type hints then need `datetime` and `Any` here.
 for _class in (Answer, Closed, Error, Event, Kept, Message, NoAnswer, NotRunning, Question, Refused, Result, TooOld,
-               Unanswered, Value, Enqueued, PermanentFailure, PostFailed):
+               Unanswered, Value, Enqueued, PermanentFailure, PostFailed, StatusCode, StatusError):
     _class.__module__ = __name__

@@ -9,9 +9,12 @@ import time
 from typing import Any
 
 from ._connection import _LINGER, _READABLE, _SHORT, _Connection, _ShortLines
-from ._errors import NoAnswer, NotRunning
-from ._protocol import ANSWER_TIMEOUT, _checked, _line_of, _tell_warnings
+from ._errors import Closed, NoAnswer, NotRunning
+from ._protocol import ANSWER_TIMEOUT, _checked, _deadline_exceeded, _line_of, _tell_warnings
 from ._records import Answer, _answer_of
+from ._tries import _Tries
+
+_PING = _line_of({"op": "ping"})
 
 
 class _AskingConnection(_Connection):
@@ -80,16 +83,20 @@ class _Kept:
 _kept = _Kept()
 
 
-def _ask_alone(request: dict[str, Any], payload: bytes, path: str) -> Answer:
-    began, data = time.monotonic(), _line_of(request, payload) + payload
-    if (connection := _kept.take(path)) is None:
-        connection, data = _AskingConnection(path), _SHORT + data
+def _ask_alone(tries: _Tries, payload: bytes, path: str) -> Answer:
+    began, data = time.monotonic(), _line_of(tries.request, payload) + payload
+    connection = _kept.take(path) or _AskingConnection(path)
     try:
+        if not connection.lines.is_agreed:
+            if tries.waits:
+                _greet(connection, tries)
+            else:
+                data = _SHORT + data
         before = connection.written
         connection.send(data, ANSWER_TIMEOUT)
         if connection.written == before and connection.lines.is_agreed:
             raise NotRunning(f"the daemon at {path} is stopping")
-        line, payloads = _reply_to(connection, request)
+        line, payloads = _reply_to(connection, tries)
     except BaseException:
         connection.end()  # which cancels the request
         raise
@@ -98,9 +105,21 @@ def _ask_alone(request: dict[str, Any], payload: bytes, path: str) -> Answer:
     return _answer_of(line, payloads)
 
 
-def _reply_to(connection: _AskingConnection, request: dict[str, Any]) -> tuple[dict[str, Any], list[bytes]]:
+def _greet(connection: _AskingConnection, tries: _Tries) -> None:
+    """A daemon that stops may close a new connection unread, and a request on it could then not be repeated."""
+    try:
+        connection.send(_SHORT + _PING, ANSWER_TIMEOUT)
+        _checked(_reply_to(connection, tries)[0])
+    except Closed as error:
+        raise NotRunning(str(error)) from None
+
+
+def _reply_to(connection: _AskingConnection, tries: _Tries) -> tuple[dict[str, Any], list[bytes]]:
     """Returns the answer or the refusal, with its payloads."""
-    reply: tuple[dict[str, Any], list[bytes]] | None = connection.receive(ANSWER_TIMEOUT)
+    request = tries.request
+    reply: tuple[dict[str, Any], list[bytes]] | None = connection.receive(tries.cutoff or ANSWER_TIMEOUT)
+    if reply is None and tries.cutoff:
+        raise _deadline_exceeded()
     if reply is None and connection.lines.is_agreed:  # the daemon lives, and keeps the deadline
         reply = connection.receive(request.get("timeout", 0))
     if reply is None:

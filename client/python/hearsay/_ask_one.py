@@ -4,10 +4,11 @@ from __future__ import annotations
 import copy
 import dataclasses
 import functools
+import math
 import os
 import time
-from collections.abc import Iterable, Mapping
-from typing import TYPE_CHECKING, Any
+from collections.abc import Callable, Coroutine, Iterable, Mapping
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ._ask import AnswerList
 from ._ask_alone import _ask_alone
@@ -15,18 +16,20 @@ from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._background import _background_loop
 from ._connection import _LINGER, _reached, _socket_path
 from ._errors import Error, NoAnswer, NotRunning, Refused, Unanswered
-from ._protocol import ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked, _tell_warnings
+from ._protocol import (_TIMEOUT_DEFAULT, _TIMEOUT_MIN, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked,
+                        _deadline_exceeded, _tell_warnings)
 from ._records import Answer, _answer_of
-from ._times import Duration, _seconds
+from ._times import Duration
+from ._tries import _Tries
 
 if TYPE_CHECKING:
     import asyncio
     _Key = tuple[asyncio.AbstractEventLoop, str, int]
     _Outcome = asyncio.Future[AnswerList | Exception]
 
+_Result = TypeVar("_Result")
+
 _OPEN_MAX = 16384   # requests on one connection
-_TIMEOUT_MIN = 0.1  # seconds; the daemon refuses less
-_TIMEOUT_DEFAULT = 10.0  # the daemon's
 _WATCH_PAUSE = 1.0  # seconds between two looks for requests that a daemon which hangs has not answered
 
 # So many blocking calls at a time have a connection of their own, which is quicker than a hand-over to a thread.
@@ -36,51 +39,71 @@ _own_connections = [None] * 8
 
 def ask_one(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
             timeout: Duration | None = None, path: str | None = None, sealed: bool = False,
-            headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
+            headers: Mapping[str, str] | None = None, retry: bool = False, wait_for_responder: bool = False) -> Answer:
     """Puts a question to one responder of many, chosen by load; the options are those of ask().
 
     Raises Refused (`no_responders`) at once if there is none, and Unanswered if the answer is not "ok". The error is
     `retryable` if no responder has started, as when all are overloaded. With `retry` another responder may be tried
-    although the first may have started.
+    although the first may have started. With `wait_for_responder` the call waits for a responder and for the daemon,
+    and is repeated after each `retryable` error, all within its `timeout`.
 
-    The responder sees `timeout` as its deadline, and is told if this call is interrupted or its process ends. Any
-    number of threads may call this at once; beyond eight they share a connection. If the daemon has gone since this
+    The responder sees `timeout` as its deadline, and is told if this call is interrupted or its process ends. A
+    `timeout` of 0 or less raises Unanswered at once, so a handler can pass on its `question.time_left()`.
+
+    Any number of threads may call this at once; beyond eight they share a connection. If the daemon has gone since this
     process reached it, the call waits for it within its `timeout`, for at most 30 seconds.
     """
     data = _bytes_of(payload)
-    request = _request_for_one(topic, data, to, timeout, sealed, headers, retry)
+    tries = _Tries(_ask_request(topic, data, to, timeout, sealed, headers), timeout, retry, wait_for_responder)
+    while True:
+        try:
+            return _try_blocking(tries, data, _socket_path(path))
+        except Error as error:
+            time.sleep(tries.pause_after(error))
+
+
+async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
+                        timeout: Duration | None = None, path: str | None = None, sealed: bool = False,
+                        headers: Mapping[str, str] | None = None, retry: bool = False,
+                        wait_for_responder: bool = False) -> Answer:
+    """The same as ask_one() for asyncio. The calls under way in a loop share a connection, and none holds up another.
+    If a task is cancelled, so is its request."""
+    data = _bytes_of(payload)
+    tries = _Tries(_ask_request(topic, data, to, timeout, sealed, headers), timeout, retry, wait_for_responder)
+    return await _ask_one_shared(tries, data, _socket_path(path))
+
+
+def _try_blocking(tries: _Tries, payload: bytes, path: str) -> Answer:
     try:
         _own_connections.pop()
     except IndexError:
         pass
     else:
         try:
-            return _only_answer([_ask_alone(request, data, _socket_path(path))], topic)
+            return _only_answer([_ask_alone(tries, payload, path)], tries.request["topic"])
         except NotRunning:
-            if _socket_path(path) not in _reached:
+            if tries.waits or path not in _reached:
                 raise
         finally:
             _own_connections.append(None)
-    return _only_answer(_ask_in_background(request, data, _socket_path(path)), topic)
+    return _in_background(_ask_one_shared(tries, payload, path))
 
 
-async def ask_one_async(topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
-                        timeout: Duration | None = None, path: str | None = None, sealed: bool = False,
-                        headers: Mapping[str, str] | None = None, retry: bool = False) -> Answer:
-    """The same as ask_one() for asyncio. The calls under way in a loop share a connection, and none holds up another.
-    If a task is cancelled, so is its request."""
-    data = _bytes_of(payload)
-    request = _request_for_one(topic, data, to, timeout, sealed, headers, retry)
-    return _only_answer(await _ask_shared(request, data, _socket_path(path)), topic)
-
-
-def _request_for_one(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: Duration | None, sealed: bool,
-                     headers: Mapping[str, str] | None, retry: bool) -> dict[str, Any]:
-    timeout = _seconds(timeout)
-    if isinstance(timeout, float) and 0 < timeout < _TIMEOUT_MIN:  # the rest of a caller's own deadline
-        timeout = _TIMEOUT_MIN
-    return {**_ask_request(topic, data, to, timeout, sealed, headers), "one": True, "while_connected": True,
-            **({} if retry is False else {"retry": retry})}
+async def _ask_one_shared(tries: _Tries, payload: bytes, path: str, patience: float | None = None,
+                          check_open: Callable[[], None] = lambda: None) -> Answer:
+    import asyncio
+    while True:
+        check_open()
+        try:
+            asking = _ask_shared(tries.request, payload, path, 0.0 if tries.waits else patience)
+            answers = await (asyncio.wait_for(asking, tries.cutoff) if tries.cutoff else asking)
+            return _only_answer(answers, tries.request["topic"])
+        except asyncio.TimeoutError:
+            if not tries.cutoff:  # a signal handler of the program has raised it
+                raise
+            raise _deadline_exceeded() from None
+        except Error as error:
+            await asyncio.sleep(tries.pause_after(error))
 
 
 def _only_answer(answers: list[Answer], topic: str) -> Answer:
@@ -92,10 +115,10 @@ def _only_answer(answers: list[Answer], topic: str) -> Answer:
     return one
 
 
-def _ask_in_background(request: dict[str, Any], payload: bytes, path: str, patience: float | None = None) -> AnswerList:
-    """_ask_shared() for a caller that blocks."""
+def _in_background(asking: Coroutine[Any, Any, _Result]) -> _Result:
+    """Runs a request over the shared connection, for a caller that blocks."""
     import asyncio
-    call = asyncio.run_coroutine_threadsafe(_ask_shared(request, payload, path, patience), _background_loop())
+    call = asyncio.run_coroutine_threadsafe(asking, _background_loop())
     try:
         return call.result()
     finally:
@@ -129,9 +152,9 @@ async def _ask_shared(request: dict[str, Any], payload: bytes, path: str,
 class _Call:
     request: dict[str, Any]
     began: float
-    offset: float            # where it begins in the connection
-    number: int = 0          # its id, once it has been sent
-    has_reply: bool = False  # from then on the daemon keeps the deadline
+    offset: float = math.inf  # where it begins in the connection, once it has been sent
+    number: int = 0           # its id, likewise
+    has_reply: bool = False   # from then on the daemon keeps the deadline
 
 
 class _Asker:
@@ -163,8 +186,13 @@ class _Asker:
 
     async def ask(self, request: dict[str, Any], payload: bytes) -> AnswerList | Exception:
         outcome: _Outcome = self._loop.create_future()
-        call = self._calls[outcome] = _Call(request, time.monotonic(), self._connection.offset)
+        call = self._calls[outcome] = _Call(request, time.monotonic())
         try:
+            if "wait_for_responder" in request and not self._connection.lines.is_agreed:
+                await self._greet(outcome)
+                if outcome.done():
+                    return outcome.result()
+            call.offset = self._connection.offset
             call.number = self._connection.send(request, payload, functools.partial(self._note_reply, outcome, call),
                                                 len(self._calls) > 1)
             return await outcome
@@ -175,6 +203,13 @@ class _Asker:
                 self._note_idle()
             if call.number and not call.has_reply and "one" in request:
                 self._connection.send({"op": "cancel", "ask": call.number}, b"", lambda _: None)
+
+    async def _greet(self, outcome: _Outcome) -> None:
+        """A daemon that stops may close a new connection unread, and a request on it could then not be repeated."""
+        import asyncio
+        greeted: _Outcome = self._loop.create_future()
+        self._connection.send({"op": "ping"}, b"", functools.partial(_settle, greeted))
+        await asyncio.wait({greeted, outcome}, return_when=asyncio.FIRST_COMPLETED)
 
     def _note_idle(self) -> None:
         self._idle_since = time.monotonic()
@@ -244,7 +279,8 @@ class _Asker:
     def _fail_all(self, error: Error) -> None:
         self._close()
         for outcome, call in self._calls.items():  # each raises an exception of its own
-            is_unsent = self._connection.lines.is_agreed and call.offset >= self._connection.written
+            is_unsent = (call.offset >= self._connection.written if self._connection.lines.is_agreed
+                         else call.offset == math.inf and isinstance(error, Closed))
             _settle(outcome, NotRunning(str(error)) if is_unsent else copy.copy(error))
 
 

@@ -13,7 +13,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
 from ._ask import AnswerList
-from ._ask_one import _ask_shared, _only_answer, _request_for_one
+from ._ask_one import _ask_one_shared, _ask_shared
 from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._connection import _socket_path
 from ._errors import Closed, Error, _log
@@ -28,6 +28,7 @@ from ._records import Answer
 from ._responder import Question, _AsyncQuestions
 from ._subscriptions import AsyncEvents, AsyncSubscription
 from ._times import Duration, _seconds
+from ._tries import _Tries
 from ._values import AsyncValues, _AsyncHeld, _hold_request, _values_in
 
 if TYPE_CHECKING:
@@ -116,19 +117,20 @@ class AsyncClient(_Operations):
                   timeout: Duration | None = None, sealed: bool = False,
                   headers: Mapping[str, str] | None = None) -> AnswerList:
         """As hearsay.ask(), but it returns when all hosts have answered, failed or were silent."""
+        self._check_open()
         data = _bytes_of(payload)
-        return await self._ask({**_ask_request(topic, data, to, timeout, sealed, headers), "while_connected": True},
-                               data)
+        request = {**_ask_request(topic, data, to, timeout, sealed, headers), "while_connected": True}
+        return await _ask_shared(request, data, self._path, self._restart_wait)
 
     ask_all = ask  # its name in Client
 
     async def ask_one(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
                       timeout: Duration | None = None, sealed: bool = False, headers: Mapping[str, str] | None = None,
-                      retry: bool = False) -> Answer:
+                      retry: bool = False, wait_for_responder: bool = False) -> Answer:
         """As hearsay.ask_one(). If the task is cancelled, so is its request."""
         data = _bytes_of(payload)
-        return _only_answer(await self._ask(_request_for_one(topic, data, to, timeout, sealed, headers, retry), data),
-                            topic)
+        tries = _Tries(_ask_request(topic, data, to, timeout, sealed, headers), timeout, retry, wait_for_responder)
+        return await _ask_one_shared(tries, data, self._path, self._restart_wait, self._check_open)
 
     async def answer(self, topics: str | Iterable[str], handler: Callable[[Question], Awaitable[bytes | str]], *,
                      limit: int = 64) -> Service:
@@ -167,10 +169,6 @@ class AsyncClient(_Operations):
         finally:
             held.close()
             keeping.cancel()
-
-    async def _ask(self, request: dict[str, Any], payload: bytes) -> AnswerList:
-        self._check_open()
-        return await _ask_shared(request, payload, self._path, self._restart_wait)
 
     async def _open(self, feed: _Listening) -> _Listening:
         self._check_open()

@@ -9,7 +9,7 @@ from types import TracebackType
 from typing import Any, TypeVar
 
 from ._ask import AnswerList
-from ._ask_one import _ask_in_background, ask_one
+from ._ask_one import _ask_shared, _in_background, ask_one
 from ._connection import _connect_within, _Connection, _holds_back, _probe, _socket_path
 from ._errors import Closed, NoAnswer, NotRunning
 from ._exit_status import _unraised
@@ -107,15 +107,16 @@ class Client:
         self._check_open()
         data = _bytes_of(payload)
         request = {**_ask_request(topic, data, to, timeout, sealed, headers), "while_connected": True}
-        return _ask_in_background(request, data, self._path, 0.0 if self._reconnect is False else self._timeout)
+        patience = 0.0 if self._reconnect is False else self._timeout
+        return _in_background(_ask_shared(request, data, self._path, patience))
 
     def ask_one(self, topic: str, payload: bytes | str = b"", *, to: str | Iterable[str] | None = None,
                 timeout: Duration | None = None, sealed: bool = False, headers: Mapping[str, str] | None = None,
-                retry: bool = False) -> Answer:
+                retry: bool = False, wait_for_responder: bool = False) -> Answer:
         """As hearsay.ask_one()."""
         self._check_open()
         return ask_one(topic, payload, to=to, timeout=timeout, path=self._path, sealed=sealed, headers=headers,
-                       retry=retry)
+                       retry=retry, wait_for_responder=wait_for_responder)
 
     def answer(self, topics: str | Iterable[str], handler: Callable[[Question], bytes | str], *,
                limit: int = 1) -> ThreadService:

@@ -87,12 +87,12 @@ class _ShortLines:
     def __init__(self, items: _Items) -> None:
         self.is_agreed = False  # until the daemon has answered _SHORT
         self._items = items
-        self._peers: dict[int, dict[str, str]] = {}
+        self._peers: dict[int, dict[str, Any]] = {}
 
     def __call__(self, line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
         if line.get("event") == "peer":
             self._peers[line["peer"]] = {"host": line["host"], "publisher": line["host"], "name": line["name"],
-                                         "label": line["label"]}
+                                         "label": line["label"], "roles": line.get("roles", ())}
         elif line.get("id") == "short":
             _checked(line)
             self.is_agreed = True

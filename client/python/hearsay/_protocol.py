@@ -7,7 +7,9 @@ import json
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from ._errors import Closed, Refused, _log
+from ._errors import Closed, Refused, Unanswered, _log
+from ._records import Answer
+from ._status import StatusCode
 from ._times import Duration, _seconds
 
 ANSWER_TIMEOUT = 30.0  # seconds; not counting the time for which the daemon holds a message back
@@ -16,6 +18,8 @@ PUBLISH_MAX = 1024     # messages in one request
 _PUBLISH_BYTES = 4 << 20  # in one request, unless a single message has more
 _ANSWER_MAX = 1 << 20     # bytes
 _LINE_MAX = 64 << 10      # of a request: the daemon reads no longer one
+_TIMEOUT_MIN = 0.1        # seconds for a question; the daemon refuses less
+_TIMEOUT_DEFAULT = 10.0   # the daemon's
 
 _PUBLISH_OPS = ("publish", "publish.sealed")
 
@@ -134,8 +138,23 @@ def _checked(reply: dict[str, Any]) -> dict[str, Any]:
 def _ask_request(topic: str, data: bytes, to: str | Iterable[str] | None, timeout: Duration | None,
                  sealed: bool, headers: Mapping[str, str] | None) -> dict[str, Any]:
     return {"op": "ask.sealed" if sealed else "ask", "topic": _topic(topic), "size": len(data),
-            **_selection(to, sealed), **({} if timeout is None else {"timeout": _seconds(timeout)}),
+            **_selection(to, sealed), **({} if timeout is None else {"timeout": _timeout_to_send(timeout)}),
             **_headers(headers)}
+
+
+def _timeout_to_send(timeout: Duration) -> float:
+    """Takes any remainder of a deadline, and raises if it has passed. The daemon refuses what is no number."""
+    seconds = _seconds(timeout)
+    if not isinstance(seconds, (int, float)):
+        return seconds
+    if seconds <= 0:
+        raise _deadline_exceeded()
+    return max(seconds, _TIMEOUT_MIN)
+
+
+def _deadline_exceeded() -> Unanswered:
+    """The error for a deadline that the library enforces. It is that of the daemon's timeout, without a host."""
+    return Unanswered(Answer("silent", b"", "", "", "", None, status_code=StatusCode.DEADLINE_EXCEEDED))
 
 
 def _check_size(payload: bytes) -> None:

@@ -6,6 +6,8 @@ import dataclasses
 import datetime
 from typing import Any
 
+from ._status import StatusCode, _take_code
+
 
 @dataclasses.dataclass(frozen=True)
 class Message:
@@ -61,6 +63,7 @@ class Answer:
     took: float | None  # seconds, where something was said
     headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
     retryable: bool = dataclasses.field(default=False, compare=False)  # no program has started on the question
+    status_code: StatusCode = dataclasses.field(default=StatusCode.OK, compare=False)
 
     def text(self) -> str:
         """The payload as UTF-8, bytes that are none replaced."""
@@ -110,8 +113,9 @@ class Enqueued:
 
 
 def _answer_of(line: dict[str, Any], payloads: list[bytes]) -> Answer:
-    return Answer(line["status"], b"".join(payloads), line["host"], line["name"], line["label"], line.get("took"),
-                  line.get("headers", {}), line.get("retryable", False))
+    status, headers, retryable = line["status"], line.get("headers", {}), line.get("retryable", False)
+    return Answer(status, b"".join(payloads), line["host"], line["name"], line["label"], line.get("took"), headers,
+                  retryable, _take_code(status, headers, retryable))
 
 
 def _kept_of(line: dict[str, Any]) -> Kept:

@@ -14,10 +14,11 @@ from typing import TYPE_CHECKING, Any, ClassVar, cast
 
 from ._async_connection import _settle, _Writer
 from ._connection import _READABLE, _SHORT, _Connection, _ShortLines
-from ._errors import Closed, Error, _log
+from ._errors import Closed, Error, Refused, StatusError, _log
 from ._feed import _AsyncListener, _Feed, _Listener
 from ._protocol import _ANSWER_MAX, ANSWER_TIMEOUT, _bytes_of, _headers, _line_of, _words
 from ._records import _time_of
+from ._status import _STATUS_HEADER, StatusCode
 from ._threads import _Pool
 from ._times import Duration, _deadline, _has_passed
 
@@ -43,9 +44,10 @@ class Question:
     created: datetime.datetime
     timeout: float  # seconds that were left when it came
     sealed: bool = False  # it came encrypted end to end, and so does the reply go
-    user: str = ""        # who asks, if its host says so: for logs, not for permissions
+    user: str = ""        # the asker's Unix user, if its host says so; it is only as trustworthy as that host
     headers: dict[str, str] = dataclasses.field(default_factory=dict, hash=False)
     reply_headers: dict[str, str] = dataclasses.field(default_factory=dict, compare=False)  # to fill; go with the reply
+    roles: tuple[str, ...] = ()  # of the asker's host
     _wait: ClassVar[_Wait | None] = None  # set for each question, but no field: asdict() would copy the connection
 
     def text(self) -> str:
@@ -100,8 +102,10 @@ class _Responder(_Feed[Question]):
         super().__init__({"op": "answer", "topics": _words(topics), **({} if limit is None else {"limit": limit})},
                          self._questions_in, path, timeout, True)
 
-    def reply(self, question: Question, payload: bytes | str, *, failed: bool = False) -> None:
-        """The answer, of at most 1 MiB, with `question.reply_headers`; `failed`: it says what went wrong.
+    def reply(self, question: Question, payload: bytes | str, *, failed: bool = False,
+              status_code: StatusCode = StatusCode.OK) -> None:
+        """The answer, of at most 1 MiB, with `question.reply_headers`. With `failed`, or a `status_code` other than OK,
+        it says what went wrong.
 
         One that comes too late is for nobody: the log says so.
         """
@@ -109,8 +113,10 @@ class _Responder(_Feed[Question]):
         if len(data) > _ANSWER_MAX:
             raise ValueError(f"an answer has at most 1 MiB, not {len(data)} bytes")
         is_given_up = question._wait is not None and question._wait.is_given_up
-        self._send_reply("unwanted" if is_given_up else f"reply-{question.id}", question.id, data, failed,
-                         question.reply_headers)
+        headers = question.reply_headers
+        if status_code:
+            failed, headers = True, {**headers, _STATUS_HEADER: f"{status_code:d}"}
+        self._send_reply("unwanted" if is_given_up else f"reply-{question.id}", question.id, data, failed, headers)
 
     def drain(self) -> None:
         """Takes no more questions, from any thread or signal handler. The loop, or run(), ends after those that have
@@ -125,9 +131,17 @@ class _Responder(_Feed[Question]):
     # ---- handlers
 
     def _reply_failure(self, question: Question, error: Exception) -> None:
-        _log.error("no answer to %s of %s", question.topic, question.label, exc_info=error)
-        question.reply_headers.clear()
-        self.reply(question, f"{type(error).__name__}: {error}".encode(errors="replace")[:_ANSWER_MAX], failed=True)
+        if isinstance(error, StatusError):
+            code, text = error.status_code or StatusCode.UNKNOWN, str(error)
+        else:
+            _log.error("no answer to %s of %s", question.topic, question.label, exc_info=error)
+            code, text = StatusCode.UNKNOWN, f"{type(error).__name__}: {error}"
+        data = text.encode(errors="replace")[:_ANSWER_MAX]
+        try:
+            self.reply(question, data, status_code=code)
+        except (Refused, TypeError, ValueError) as refusal:  # its headers cannot be written
+            _log.warning("an answer was refused: %s", refusal)
+            self._send_reply("failure", question.id, data, True)
 
     def _skips(self, question: Question) -> bool:
         """If nobody waits for it, frees its place."""
@@ -182,7 +196,7 @@ class _Responder(_Feed[Question]):
             self._waits[line["question"]] = wait
         question = Question(line["question"], line["topic"], b"".join(payloads), line["publisher"], line["name"],
                             line["label"], _time_of(line["created"]), line["timeout"], line.get("sealed", False),
-                            line.get("user", ""), line.get("headers", {}))
+                            line.get("user", ""), line.get("headers", {}), roles=tuple(line.get("roles", ())))
         object.__setattr__(question, "_wait", wait)
         return [question]
 
@@ -266,7 +280,7 @@ class Questions(_Responder, _Listener[Question]):
     def run(self, function: Callable[[Question], bytes | str]) -> None:
         """Answers with what `function` returns, until drain(). With a `limit` above 1 it is called in so many threads.
 
-        What it raises is an answer too, one that says what went wrong, and goes to the log.
+        What it raises is an error reply, and goes to the log unless it is a StatusError.
         """
         def respond_if_wanted(question: Question) -> None:
             if not self._skips(question):  # it may have waited behind those of an earlier connection
@@ -428,7 +442,7 @@ def answer(topics: str | Iterable[str], function: Callable[[Question], bytes | s
            limit: int = 1, drain_on: int | Iterable[int] = ()) -> None:
     """Answers questions with what `function` returns: one after the other, or in `limit` threads.
 
-    What it raises is an answer too, one that says what went wrong, and goes to the log. It is not called for a
+    What it raises is an error reply, and goes to the log unless it is a StatusError. It is not called for a
     question that is `cancelled`.
 
     After a signal of `drain_on`, such as signal.SIGTERM, this finishes the questions at hand and returns. A second

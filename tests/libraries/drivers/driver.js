@@ -6,7 +6,7 @@ const { once } = require("node:events");
 const readline = require("node:readline");
 const { PassThrough } = require("node:stream");
 const { setTimeout: sleep } = require("node:timers/promises");
-const { PermanentFailure, connect } = require("../../../client/node");
+const { PermanentFailure, StatusError, connect } = require("../../../client/node");
 
 async function main() {
   const client = await connect();
@@ -21,8 +21,21 @@ async function main() {
   const { queues } = client;
   const sent = new Map();
 
-  async function respond({ payload, deadline, signal }) {
-    const [verb, word] = `${payload}`.split(" ");
+  async function respond({ payload, deadline, signal, replyHeaders, user, roles }) {
+    const [verb, word, header = "why"] = `${payload}`.split(" ");
+    if (verb === "who") return `${user} ${roles.join() || "-"}`;
+    if (verb === "relay") return (await client.askOne(word, "", { timeoutMs: deadline - Date.now() })).payload;
+    if (verb === "fail") {
+      replyHeaders[header] = "told";
+      throw Number(word) ? new StatusError(Number(word), "as told") : new Error("as told");
+    }
+    if (verb === "nest") {
+      await client.askOne("gate", "", { timeoutMs: 60000 });
+      await client.askOne("backend");
+      await client.publish("t/nested", "");
+      await queues.enqueue("q", "");
+      return "done";
+    }
     if (verb === "deadline") return `${(deadline - Date.now()) / 1000}`;
     if (verb === "ask") return (await client.askOne(word)).payload;
     await (verb === "wait" ? once(signal, "abort") : sleep(Number(word)));
@@ -38,6 +51,17 @@ async function main() {
 
   /** Each gives its answer, or nothing for `ok`. */
   const commands = {
+    async call(topic, timeoutMs, wait) {
+      const options = { timeoutMs: Number(timeoutMs), waitForResponder: Boolean(wait) };
+      const result = await client.askOne(topic, "", options).catch((error) => error);
+      const { payload = "", headers = {} } = result.answer ?? result;
+      const leak = "grpc-status" in headers ? " leaked" : "";
+      return `${result.statusCode} ${payload.toString() || "-"} ${headers.why ?? "-"}${leak}`;
+    },
+    async insist(topic) {
+      const options = { timeoutMs: 60000, waitForResponder: true };
+      for (let said; said !== "stop";) said = `${(await client.askOne(topic, "", options)).payload}`;
+    },
     queue: async (topic, name) => void (worker = await queues.work(name, topic, handler)),
     async extend(kind, name, runMaxMs) {
       const options = { timeoutMs: 3000, runMaxMs: Number(runMaxMs) };

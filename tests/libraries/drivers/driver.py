@@ -8,7 +8,7 @@ import threading
 import time
 
 import hearsay
-from operations import OPERATIONS, described, lease_options, poured, refusal
+from operations import OPERATIONS, call_options, caller, described, fail, lease_options, outcome, poured, refusal
 
 
 def handle(question):
@@ -17,6 +17,17 @@ def handle(question):
         return f"{question.time_left():.2f}"
     if verb == "ask":
         return hearsay.ask_one(words[0]).payload
+    if verb == "relay":
+        return hearsay.ask_one(words[0], timeout=question.time_left()).payload
+    if verb == "fail":
+        fail(question, *words)
+    if verb == "who":
+        return caller(question)
+    if verb == "nest":
+        hearsay.ask_one("gate", timeout=60)
+        hearsay.ask_one("backend")
+        client.publish("t/nested", "")
+        client.enqueue("q", "")
     if verb == "sleep":
         time.sleep(int(words[0]) / 1000)
     while verb == "wait" and not question.cancelled:
@@ -107,6 +118,11 @@ for line in sys.stdin:
         elif verb == "request":
             answer = hearsay.ask_one(words[0], headers={"traceparent": words[1]})
             said = f"{answer.text()} {answer.headers['traceparent']}"
+        elif verb == "call":
+            said = outcome(hearsay.ask_one(words[0], **call_options(*words[1:])))
+        elif verb == "insist":
+            while hearsay.ask_one(words[0], timeout=60, wait_for_responder=True).payload != b"stop":
+                pass
         elif verb == "send":
             asking = ask_many(words[0], int(words[1]), int(words[2]) / 1000)
             sent[words[0]] = asyncio.run_coroutine_threadsafe(asking, loop)

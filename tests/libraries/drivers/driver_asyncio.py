@@ -8,7 +8,7 @@ import sys
 import time
 
 import hearsay
-from operations import OPERATIONS, described, lease_options, poured, refusal
+from operations import OPERATIONS, call_options, caller, described, fail, lease_options, outcome, poured, refusal
 
 
 class Driver:
@@ -121,6 +121,13 @@ class Driver:
         answer = await self.client.ask_one(topic, headers={"traceparent": trace})
         return f"{answer.text()} {answer.headers['traceparent']}"
 
+    async def call(self, topic, *options):
+        return outcome(await self.client.ask_one(topic, **call_options(*options)))
+
+    async def insist(self, topic):
+        while (await self.client.ask_one(topic, timeout=60, wait_for_responder=True)).payload != b"stop":
+            pass
+
     async def send(self, topic, count, milliseconds):
         async def ask():
             try:
@@ -143,6 +150,18 @@ class Driver:
             return f"{question.time_left():.2f}"
         if verb == "ask":
             return (await self.client.ask_one(words[0])).payload
+        if verb == "relay":
+            return (await self.client.ask_one(words[0], timeout=question.time_left())).payload
+        if verb == "fail":
+            fail(question, *words)
+        if verb == "who":
+            return caller(question)
+        if verb == "nest":
+            await self.client.ask_one("gate", timeout=60)
+            await self.client.ask_one("backend")
+            await self.client.publish("t/nested", "")
+            await self.client.enqueue("q", "")
+            return "done"
         if verb == "wait":
             await asyncio.Future()
         sleeping = asyncio.create_task(asyncio.sleep(int(words[0]) / 1000))

@@ -1,6 +1,8 @@
 """What driver.py and driver_asyncio.py share."""
 import math
 
+import hearsay
+
 
 def described(job):
     return f"{job.topic} {job.attempt} {job.repeat:d} {job.headers.get('traceparent', '-')}"
@@ -20,9 +22,32 @@ def poured(topic, count, size):
 
 
 def refusal(verb, error):
+    if verb in ("call", "insist"):
+        return outcome(error) if verb == "call" else repr(error)
     if hasattr(error, "count"):
         return f"failed {error.count} {getattr(error.cause, 'code', 'disconnected')}"
     return int(error.retryable) if verb == "retryable" else f"refused {getattr(error, 'code', 'disconnected')}"
+
+
+def call_options(milliseconds, wait=None):
+    return {"timeout": int(milliseconds) / 1000, "wait_for_responder": bool(wait)}
+
+
+def outcome(result):
+    """Of `call`, from its answer or its error."""
+    if not (answer := result if isinstance(result, hearsay.Answer) else getattr(result, "answer", None)):
+        return f"{result.status_code:d} - -"
+    leak = " leaked" * ("grpc-status" in answer.headers)
+    return f"{result.status_code:d} {answer.text() or '-'} {answer.headers.get('why', '-')}{leak}"
+
+
+def fail(question, code, header="why"):
+    question.reply_headers[header] = "told"
+    raise hearsay.StatusError(hearsay.StatusCode(int(code)), "as told") if int(code) else RuntimeError("as told")
+
+
+def caller(question):
+    return f"{question.user} {','.join(question.roles) or '-'}"
 
 
 def ok(_):

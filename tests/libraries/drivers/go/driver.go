@@ -74,7 +74,18 @@ func (d *driver) respond(ctx context.Context, question *hearsay.Question) ([]byt
 	case "deadline":
 		deadline, _ := ctx.Deadline()
 		return []byte(fmt.Sprint(time.Until(deadline).Seconds())), nil
-	case "ask":
+	case "who":
+		return []byte(question.User + " " + listed([]string{strings.Join(question.Roles, ",")})), nil
+	case "fail":
+		code, header, hasHeader := strings.Cut(word, " ")
+		question.ReplyHeaders[map[bool]string{true: header, false: "why"}[hasHeader]] = "told"
+		if code == "0" {
+			return nil, errors.New("as told")
+		}
+		return nil, &hearsay.StatusError{StatusCode: hearsay.StatusCode(number(code)), Message: "as told"}
+	case "nest":
+		return []byte("done"), d.nest(ctx)
+	case "ask", "relay":
 		answer, err := d.client.AskOne(ctx, word, nil, nil)
 		return answer.Payload, err
 	case "wait":
@@ -83,6 +94,37 @@ func (d *driver) respond(ctx context.Context, question *hearsay.Question) ([]byt
 		time.Sleep(milliseconds(word))
 	}
 	return []byte("done"), nil
+}
+
+func (d *driver) nest(ctx context.Context) error {
+	for _, topic := range []string{"gate", "backend"} {
+		if _, err := d.client.AskOne(ctx, topic, nil, nil); err != nil {
+			return err
+		}
+	}
+	if _, err := d.client.Publish(ctx, "t/nested", nil, nil); err != nil {
+		return err
+	}
+	_, err := d.client.Enqueue(ctx, "q", "", nil, nil)
+	return err
+}
+
+func (d *driver) call(ctx context.Context, topic string, timeout time.Duration, waits bool) string {
+	if timeout == 0 { // which as an option means the default
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, 0)
+		defer cancel()
+	}
+	answer, err := d.client.AskOne(ctx, topic, nil, &hearsay.AskOptions{Timeout: timeout, WaitForResponder: waits})
+	if failed := new(*hearsay.AnswerError); errors.As(err, failed) {
+		answer = (*failed).Answer
+	}
+	said := fmt.Sprint(hearsay.StatusCodeOf(err), " ", listed([]string{string(answer.Payload)}), " ",
+		listed([]string{answer.Headers["why"]}))
+	if _, isLeaked := answer.Headers["grpc-status"]; isLeaked {
+		said += " leaked"
+	}
+	return said
 }
 
 func milliseconds(word string) time.Duration {
@@ -270,6 +312,13 @@ func (d *driver) obey(words []string) (said string, err error) {
 		options := &hearsay.AskOptions{Headers: hearsay.Headers{"traceparent": word}}
 		answer, err := d.client.AskOne(ctx, topic, nil, options)
 		return fmt.Sprintf("%s %s", answer.Payload, answer.Headers["traceparent"]), err
+	case "call":
+		return d.call(ctx, topic, milliseconds(word), last != ""), nil
+	case "insist":
+		options := &hearsay.AskOptions{Timeout: time.Minute, WaitForResponder: true}
+		for answer := (hearsay.Answer{}); err == nil && string(answer.Payload) != "stop"; {
+			answer, err = d.client.AskOne(ctx, topic, nil, options)
+		}
 	case "send":
 		d.send(topic, number(word), milliseconds(last))
 	case "collect":
