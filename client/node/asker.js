@@ -39,8 +39,7 @@ class Asker {
    * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
    */
   ask(request, payload, signal) {
-    if (request.timeout <= 0) throw timedOut();
-    if (request.timeout < TIMEOUT_MIN) request.timeout = TIMEOUT_MIN;
+    if (isBrief(request.timeout)) request.timeout = TIMEOUT_MIN;
     return abortable(this.#ask(request, payload, signal), signal);
   }
 
@@ -49,8 +48,7 @@ class Asker {
    * @param {Line} request @param {Buffer} payload @param {AbortSignal} [signal]
    */
   askOne(request, payload, signal) {
-    if (request.timeout <= 0) throw timedOut();
-    if (request.timeout < TIMEOUT_MIN) return this.#askBriefly(request, payload, signal);
+    if (isBrief(request.timeout)) return this.#askBriefly(request, payload, signal);
     if (request.wait_for_responder) return this.#askUntilTaken(request, payload, signal);
     return this.#askOne(request, payload, signal);
   }
@@ -139,6 +137,16 @@ function failureOf(answer) {
   const { label, status, payload, retryable, statusCode } = answer;
   const text = [label, status, payload.toString()].filter(Boolean).join(": ");
   return Object.assign(new HearsayError("no_answer", text), { answer, retryable, statusCode });
+}
+
+/**
+ * Whether a timeout is too short for the daemon. It throws if the deadline has passed.
+ * @param {number} seconds is refused later if it is not finite
+ */
+function isBrief(seconds) {
+  if (!Number.isFinite(seconds)) return false;
+  if (seconds <= 0) throw timedOut();
+  return seconds < TIMEOUT_MIN;
 }
 
 /** The error for a deadline that the library enforces. It is that of the daemon's timeout, without a host. */

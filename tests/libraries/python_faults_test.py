@@ -52,7 +52,8 @@ class Blocking(Case):
 
     def test_every_error_can_be_pickled(self):
         answer = hearsay.Answer("error", b"why", "id", "name", "label", None, retryable=True)
-        arguments = {hearsay.Refused: ("busy", "text"), hearsay.TooOld: ("id", ["a"]), hearsay.Unanswered: (answer,)}
+        arguments = {hearsay.StatusError: (hearsay.StatusCode.NOT_FOUND, "text"),
+                     hearsay.Refused: ("busy", "text"), hearsay.TooOld: ("id", ["a"]), hearsay.Unanswered: (answer,)}
         for kind in (getattr(hearsay, name) for name in hearsay.__all__):
             if isinstance(kind, type) and issubclass(kind, Exception):
                 error = kind(*arguments.get(kind, ("text",)))

@@ -174,6 +174,17 @@ class DeafDaemon(Proxy):
         return b"" if self.is_deaf else data
 
 
+class UnreadingDaemon(Proxy):
+    """Like a daemon that stops: it closes so many new connections without reading them."""
+    closings = 0
+
+    def finish_request(self, program, address):
+        if self.closings == 0:
+            return super().finish_request(program, address)
+        self.closings -= 1
+        select.select([program], [], [], PATIENCE)
+
+
 class CountingDaemon(Proxy):
     """It changes nothing, and keeps what passes."""
     requests = replies = b""
@@ -1233,6 +1244,11 @@ class Requests(WithPeers):
 class Calls(WithPeers):
     """Status codes, deadlines, the caller's identity, and restarts."""
 
+    def proxy(self, kind):
+        proxy = self.enterContext(kind(self.here))
+        self.addCleanup(proxy.shutdown)
+        return proxy
+
     def test_error_reply_reaches_the_caller_with_code_text_and_headers(self):
         responder = self.responder("service")
         for sent, code in ("5", 5), ("16", 16), (None, 2), ("0", 2), ("17", 2), ("five", 2):
@@ -1275,13 +1291,20 @@ class Calls(WithPeers):
         self.assertEqual((status, line.get("headers", {}).get("grpc-status", "2")), ("error", "2"))
 
     def test_deadline_below_the_minimum_of_the_daemon_works_and_is_enforced(self):
-        daemon = self.enterContext(DeafDaemon(self.here))
-        self.addCleanup(daemon.shutdown)
+        daemon = self.proxy(DeafDaemon)
         self.assertEqual(Program(self, self.here)("answer service 4"), "ok")
         program = Program(self, daemon)
         eventually(lambda: program("call service 90") == "0 done -", "an answer within 90 ms")
         daemon.is_deaf = True
         self.assertEqual(program("call service 50"), "4 - -")
+
+    def test_request_that_times_out_is_not_cancelled(self):
+        """The daemon would count that as the caller's choice, and not as a service that hangs."""
+        responder, program = self.responder("service"), Program(self, daemon := self.proxy(CountingDaemon))
+        self.assertEqual([program("send service 3 300"), program("collect service")], ["ok", "0 0 3"])
+        responder.questions(3)
+        eventually(lambda: daemon.replies.count(b'"silent"') == 3, "three timeouts")
+        self.assertNotIn(b'"cancel"', daemon.requests)
 
     def test_expired_deadline_fails_without_a_request(self):
         responder = self.responder("service")
@@ -1330,6 +1353,15 @@ class Calls(WithPeers):
         began = time.monotonic()
         self.assertEqual(self.program("call service 500 wait"), "14 - -")
         self.assertLess(time.monotonic() - began, 25, "the usual wait for a daemon is 30 seconds")
+
+    @unittest.skipIf(LANGUAGE == "c", "a handle is one connection")
+    def test_caller_that_waits_outlasts_connections_that_are_closed_unread(self):
+        responder, program = self.responder("service"), Program(self, daemon := self.proxy(UnreadingDaemon))
+        self.assertEqual(program("queues"), "-")
+        daemon.closings = 3
+        program.tell(f"call service {HOUR_MS} wait")
+        responder.reply(responder.questions(1), "3.50")
+        self.assertEqual((program.answer(), daemon.closings), ("0 3.50 -", 0))
 
     def test_caller_that_waits_loses_no_call_while_its_daemon_restarts(self):
         def count(question):

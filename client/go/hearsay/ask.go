@@ -16,6 +16,8 @@ const (
 	timeoutMax     = time.Hour
 	// Deadlines travel in whole milliseconds, so they can pass this much sooner elsewhere.
 	deadlineRounding = 5 * time.Millisecond
+	// A request is cancelled if the daemon has not ended it this long after its deadline.
+	timeoutGrace = 5 * time.Second
 )
 
 // AskOptions configures Ask and AskOne.
@@ -259,7 +261,7 @@ func collect(ctx context.Context, m *mux, d *draft, q *inquiry, release func()) 
 			if hasPassed { // the daemon is to count a timeout, and not a caller who has given up
 				select {
 				case <-x.ended:
-				case <-time.After(2 * timeoutMin):
+				case <-time.After(timeoutGrace):
 				}
 			}
 			m.cancel(x)

@@ -15,7 +15,7 @@ from ._ask_alone import _ask_alone
 from ._async_connection import _AsyncConnection, _settle, _when_running
 from ._background import _background_loop
 from ._connection import _LINGER, _reached, _socket_path
-from ._errors import Error, NoAnswer, NotRunning, Refused, Unanswered
+from ._errors import Closed, Error, NoAnswer, NotRunning, Refused, Unanswered
 from ._protocol import (_TIMEOUT_DEFAULT, _TIMEOUT_MIN, ANSWER_TIMEOUT, _ask_request, _bytes_of, _check_size, _checked,
                         _deadline_exceeded, _tell_warnings)
 from ._records import Answer, _answer_of

@@ -16,7 +16,8 @@ class _Tries:
     enforce, and otherwise None."""
 
     def __init__(self, request: dict[str, Any], timeout: Duration | None, retry: bool, waits: bool) -> None:
-        self.request, self.waits = {**request, "one": True, "while_connected": True}, waits
+        self.request: dict[str, Any] = {**request, "one": True, "while_connected": True}
+        self.waits = waits
         seconds = _seconds(timeout)
         self.cutoff = seconds if isinstance(seconds, float) and seconds < _TIMEOUT_MIN else None
         if retry is not False:
