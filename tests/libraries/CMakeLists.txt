@@ -12,9 +12,16 @@ foreach(LANGUAGE c python asyncio node)
   hearsay_script(libraries_routed_${LANGUAGE}_long "libraries;long" scenarios_test.py ${LANGUAGE} --routed)
 endforeach()
 foreach(NAME native forwarded python_client_calls python_jobs python_leases python_posts python_requests python_faults names
-    python_threads lost_posts example runbook socket_io)
+    python_threads lost_posts example runbook socket_io grpc)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()
+# For clang-tidy, which reads examples/prices/server.cc. The test generates its own copy.
+if(TARGET hearsay_protobuf_classes)
+  add_custom_command(OUTPUT "${CMAKE_BINARY_DIR}/generated/prices.pb.h"
+    COMMAND ${PROTOC} --cpp_out "${CMAKE_BINARY_DIR}/generated" -I "${PROJECT_SOURCE_DIR}/examples/prices" prices.proto
+    DEPENDS "${PROJECT_SOURCE_DIR}/examples/prices/prices.proto" VERBATIM)
+  add_custom_target(prices_header DEPENDS "${CMAKE_BINARY_DIR}/generated/prices.pb.h")
+endif()
 hearsay_script(libraries_recall "libraries;later" recall_test.py Daemon Libraries Commands)
 hearsay_script(libraries_recall_celery "libraries;later" recall_test.py Celery)
 hearsay_script(libraries_hung_workers "libraries;later" hung_workers_test.py InQueue Celery)

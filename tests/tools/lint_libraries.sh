@@ -10,6 +10,15 @@ for module in client/go tests/libraries/drivers/go tests/bench/calls/go examples
     if gofmt -d "$module" | grep .; then result=1; fi
 done
 
+# Debian's grpc-go is for builds without modules. Programs with generated code are vetted by libraries_grpc.
+gopath=$(mktemp -d)
+trap 'rm -r "$gopath"' EXIT
+mkdir -p "$gopath/src/hearsay.invalid"
+ln -s "$PWD" "$gopath/src/hearsay.invalid/hearsay.git"
+GO111MODULE=off GOPATH=$gopath:/usr/share/gocode GOCACHE=$PWD/build/go-cache \
+    go vet hearsay.invalid/hearsay.git/client/go/hearsaygrpc || result=1
+if gofmt -d examples/prices tests/libraries/grpc | grep .; then result=1; fi
+
 # NODE_PATH: only Debian's build of Node.js looks there by itself.
 NODE_PATH=/usr/share/nodejs eslint --format unix client/node tests/libraries tests/bench/calls examples addons/web/page || result=1
 
