@@ -7,6 +7,9 @@ Two hosts on loopback have a program each, which is a driver in ../calls. Payloa
   lone  One request after the other, to a responder on the other host.
   many  256 requests in flight. Python's blocking calls take no part.
 
+The library `grpc` is gRPC's generated Go code, in the cases lone and many: over hearsay, and over one TCP connection
+without TLS or a proxy.
+
 The network is in use. Before each case a loop of posts fills the stores, and then the other host publishes. The trials
 begin when that is no longer recent, so they do not include the slow start of a burst. A trial that ends with an error
 is printed and repeated, twice at most.
@@ -16,8 +19,8 @@ the rounds. `cpu_us` is the time of both servers for a message or request, and `
 
 HEARSAY_BENCH_NATS names a second nats-server. HEARSAY_BENCH_BEFORE names another hearsayd, which takes part with the
 libraries of the source tree that it lies in. NATS's client for Python takes part if `import nats` works, and also
-stands beside the blocking calls. HEARSAY_BENCH_LIBRARIES (go,node,asyncio,python) and HEARSAY_BENCH_CASES choose rows.
-HEARSAY_BENCH_SCALE=0.1 makes it a short test of function."""
+stands beside the blocking calls. HEARSAY_BENCH_LIBRARIES (go,grpc,node,asyncio,python) and HEARSAY_BENCH_CASES choose
+rows. HEARSAY_BENCH_SCALE=0.1 makes it a short test of function."""
 import contextlib
 import dataclasses
 import importlib.util
@@ -37,17 +40,18 @@ from typing import Any
 from load import times
 from nats_mesh import NatsMesh
 from settings import daemons_in_turn
-from support import host
+from support import host, machine
 from support.api import connect
+from support.debian_go import DEBIAN_GO, GRPC, go_path, with_generated_code
 from support.documents import ROOT
-from support.installed import GO_CACHE, npm_modules
+from support.installed import npm_modules
 from support.lab import Lab
 from support.waiting import eventually
 from systems import Hearsay
 
 DRIVERS = ROOT / "tests/bench/calls"
-DEBIAN_GO = pathlib.Path("/usr/share/gocode")
 NATS_JS = "nats@2.29.3"
+GRPC_ADDRESS = "127.0.99.1:50051"
 SCALE = times("SCALE", 1.0)
 ROUNDS = times("ROUNDS", 5 if SCALE >= 1 else 1)
 TRIAL_SECONDS = 0.5 * SCALE
@@ -67,12 +71,27 @@ Row = dict[str, Any]
 class System:
     name: str
     servers: Any
-    tree: pathlib.Path | None  # which has its libraries; None for NATS
+    tree: pathlib.Path | None  # which has its libraries; None for NATS and for gRPC over TCP
 
     def takes_part(self, library: str, case: str) -> bool:
+        if library == "grpc":
+            return case in ("lone", "many")
         if library == "python" and case == "many":
             return False
         return case != "post" or self.tree is None or (self.tree / "client/go/hearsay/post.go").exists()
+
+
+@dataclasses.dataclass
+class Direct:
+    """Stands for the servers where there are none: one program listens, and the other connects to it."""
+
+    lab: Lab
+
+    def endpoints(self) -> list[str]:
+        return [GRPC_ADDRESS] * 2
+
+    def pids(self) -> list[int]:
+        return []
 
 
 class Program:
@@ -122,11 +141,14 @@ def start_systems(stack: contextlib.ExitStack, namespace: str) -> list[System]:
 def build_go(folder: pathlib.Path, tree: pathlib.Path | None) -> pathlib.Path:
     """Without modules, as Debian packages NATS's client for."""
     if not (folder / "driver").exists():
-        (folder / "src/hearsay.invalid").mkdir(parents=True)
-        (folder / "src/hearsay.invalid/hearsay.git").symlink_to(tree or ROOT)
         subprocess.run(["go", "build", "-o", folder / "driver", "driver.go", "hearsay.go" if tree else "nats.go"],
-                       cwd=DRIVERS / "go", check=True,
-                       env={**os.environ, "GO111MODULE": "off", "GOCACHE": GO_CACHE, "GOPATH": f"{folder}:{DEBIAN_GO}"})
+                       cwd=DRIVERS / "go", check=True, env={**os.environ, **go_path(folder, tree or ROOT)})
+    return folder / "driver"
+
+
+def build_grpc(folder: pathlib.Path, tree: pathlib.Path) -> pathlib.Path:
+    subprocess.run(["go", "build", "-tags", "grpc", "-o", folder / "driver"], check=True,
+                   env={**os.environ, **go_path(folder, tree)}, cwd=with_generated_code(DRIVERS / "go", folder))
     return folder / "driver"
 
 
@@ -135,6 +157,10 @@ def command_of(system: System, library: str) -> list[Any] | None:
     if library == "go":
         is_there = system.tree or (DEBIAN_GO / "src/github.com/nats-io/nats.go").exists()
         return [build_go(system.servers.lab.folder / "go", system.tree)] if is_there else None
+    if library == "grpc":
+        tree = system.tree or ROOT
+        has_module = (tree / "client/go/hearsaygrpc").exists() and not machine.lacking(*GRPC)
+        return [build_grpc(system.servers.lab.folder / "grpc", tree)] if has_module else None
     if library == "node" and system.tree:
         return ["node", DRIVERS / "driver.js", system.tree / "client/node"]
     if library == "node":
@@ -167,7 +193,8 @@ def use_network(running: list[tuple[System, list[Program]]], library: str) -> No
         posted = 0.0
         while system.tree and system.takes_part(library, "post") and posted < FILL_MESSAGES:
             posted += trial(system, programs, "post")["rate"] * TRIAL_SECONDS
-        trial(system, programs[::-1], "five", 0.01)
+        if system.takes_part(library, "five"):
+            trial(system, programs[::-1], "five", 0.01)
     time.sleep(RECENT_SECONDS)
 
 
@@ -185,7 +212,8 @@ def trial(system: System, programs: list[Program], case: str, seconds: float = T
     calls = found["steps"] * CALLS_IN_A_STEP[case]
     servers, drivers = (1e6 * (process_seconds(pids) - earlier) / calls for pids, earlier in zip(meters, before))
     return {"p50_us": 1e6 * found["p50"] if case in ("five", "lone") else None,
-            "rate": calls / found["seconds"] if case != "five" else None, "cpu_us": servers, "programs_us": drivers}
+            "rate": calls / found["seconds"] if case != "five" else None, "cpu_us": servers if meters[0] else None,
+            "programs_us": drivers}
 
 
 def process_seconds(pids: list[int]) -> float:
@@ -204,6 +232,8 @@ def await_calm(system: System) -> None:
 
 def rows_of(lab: Lab, namespace: str, systems: list[System], library: str) -> Iterator[Row]:
     running = []
+    if library == "grpc":
+        systems = [*(system for system in systems if system.tree), System("tcp", Direct(lab), None)]
     for system in systems:
         if not (command := command_of(system, library)):
             print(f"  {system.name} has no client for {library} here")
@@ -241,7 +271,7 @@ def run(lab: Lab, namespace: str) -> list[Row]:
         systems = start_systems(stack, namespace)
         for system in systems:
             subscribe(lab, namespace, system)
-        return [row for library in times("LIBRARIES", "go,node,asyncio,python").split(",")
+        return [row for library in times("LIBRARIES", "go,grpc,node,asyncio,python").split(",")
                 for row in rows_of(lab, namespace, systems, library)]
 
 
