@@ -1380,25 +1380,18 @@ class Calls(WithPeers):
         self.assertEqual(self.program.answer(), "ok")
 
     def test_handler_asks_publishes_and_enqueues_while_its_daemon_stops(self):
-        def is_stopping():
-            try:
-                with hearsay.Client(self.here.path, reconnect=False) as stranger:
-                    return not stranger.publish("t/probe", "")
-            except hearsay.Error:
-                return True
-
         far = self.enterContext(hearsay.Client(self.there.path))
         far.create_queue("q")
         far.answer("backend", lambda _: "")
         messages = far.subscribe("t/nested")
         self.await_responder(self.here, "backend")
-        with hearsay.Client(self.here.path) as near:
-            eventually(near.queues, "the queue")
+        near = self.enterContext(hearsay.Client(self.here.path))
+        eventually(near.queues, "the queue")
         gate, asker = self.responder("gate"), self.asker(limit=1)
         asker.request("service", "nest")
         held = gate.questions(1)
         (stopping := threading.Thread(target=self.here.stop)).start()
-        eventually(is_stopping, "the daemon to stop")
+        eventually(lambda: near.status().get("stopping"), "the daemon to stop")
         gate.reply(held)
         self.assertEqual(asker.outcome()[:2], ("ok", "done"))
         self.assertTrue(messages.receive(PATIENCE))
