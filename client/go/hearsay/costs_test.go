@@ -20,7 +20,7 @@ func TestARequestAndItsAnswerAllocateLittle(t *testing.T) {
 		return question.Payload, ctx.Err()
 	}, nil))
 	count := testing.AllocsPerRun(200, func() { must(client.AskOne(ctx, "echo", payload, nil)) })
-	if t.Log(count, "allocations"); count > 20 { // both sides together need 19 with Go 1.19
+	if t.Log(count, "allocations"); count > 20 { // both sides together need 20 with Go 1.19
 		t.Fail()
 	}
 }
