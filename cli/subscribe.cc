@@ -328,7 +328,7 @@ hearsay_queue_options worker_options(const SubscribeOptions& options) {
 // with success if its time runs out like that, as the name may be mistyped.
 void await_queue(Client& client, const SubscribeOptions& options) {
     const auto end = end_of_timeout(options);
-    if (end && client.fd() < 0 && client.get()->await_joined(end) != HEARSAY_OK)
+    if (end && !client.is_connected() && client.get()->await_joined(end) != HEARSAY_OK)
         throw Stop{kExitRefused, "the queue " + printable(*options.queue) +
                                      " was not found within " + printable(options.timeout)};
 }

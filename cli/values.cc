@@ -202,7 +202,7 @@ void watch(const Globals& globals, const GetOptions& options,
         const auto item = visit.use([&](Client& client) {
             auto ready = client.next(0);
             if (ready) return ready;
-            if (client.fd() < 0 || client.get()->watch_request != 0) shown.note_restart();
+            if (!client.is_connected() || client.get()->watch_request != 0) shown.note_restart();
             for (const api::Value& gone : shown.take_gone()) print(gone);
             std::fflush(stdout);
             wait_for_daemon(client, wait_ms(shown.deadline()));

@@ -4,19 +4,22 @@
 #include "api/json/writer.h"
 #include "client/call.h"
 #include "client/requests.h"
+#include "client/status.h"
 
 using hearsay::client::guarded;
 using hearsay::client::is_safe_topic;
 
 namespace {
 
+bool is_daemon_away(const hearsay_client& handle, hearsay_code code) {
+    return code == HEARSAY_CLOSED && handle.reconnects && handle.is_connected;
+}
+
 // A daemon that is away has forgotten this responder, and is not waited for.
 hearsay_code stop_answering(hearsay_client* handle) {
     handle->listening.repeat("answer", "");
-    const bool reconnects = std::exchange(handle->reconnects, false);
-    const hearsay_code code = handle->ask(R"("op":"answer","topics":[])");
-    handle->reconnects = reconnects;
-    return reconnects && handle->is_connected && code == HEARSAY_CLOSED ? HEARSAY_OK : code;
+    const hearsay_code code = handle->ask_this_daemon(R"("op":"answer","topics":[])");
+    return is_daemon_away(*handle, code) ? HEARSAY_OK : code;
 }
 
 // `limit` 0: none.
@@ -35,6 +38,22 @@ hearsay_code begin_answering(hearsay_client* handle, const char* const* topics, 
     else
         handle->has_answer_limit = had_limit;
     return code;
+}
+
+// The question has ended with its connection, so a daemon that is away is not waited for.
+hearsay_code send_answer(hearsay_client* handle, const char* question, const hearsay_bytes& payload,
+                         bool has_failed) {
+    if (!hearsay::client::is_text(question) || (payload.data == nullptr && payload.size > 0))
+        return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a question and an answer are needed");
+    const std::string request = hearsay::client::reply_request(question, has_failed, payload.size);
+    hearsay::client::has_no_time_left = false;
+    handle->deadlines.erase(question);
+    const hearsay_code code =
+        handle->ask_this_daemon(request, {static_cast<const char*>(payload.data), payload.size});
+    handle->headers.note_reply();
+    if (!is_daemon_away(*handle, code)) return code;
+    return handle->fail({HEARSAY_REFUSED, "the question has ended with hearsayd"},
+                        "no_such_question");
 }
 
 }  // namespace
@@ -61,17 +80,38 @@ int hearsay_time_left(hearsay_client* handle, const char* question_id) {
         left_ms = handle->time_left_ms(question_id);
         return HEARSAY_OK;
     });
+    hearsay::client::has_no_time_left = left_ms == 0;
     return left_ms;
+}
+
+int hearsay_is_cancelled(hearsay_client* handle, const char* question_id) {
+    bool is_cancelled = false;
+    guarded(handle, [&] {
+        is_cancelled = question_id != nullptr && handle->has_answer_limit &&
+                       handle->time_left_ms(question_id) == 0;
+        return HEARSAY_OK;
+    });
+    return is_cancelled ? 1 : 0;
 }
 
 hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, const void* payload,
                            std::size_t size, int failed) {
     return guarded(handle, [&] {
-        if (!hearsay::client::is_text(question_id) || (payload == nullptr && size > 0))
-            return handle->fail(HEARSAY_BAD_ARGUMENT,
-                                "the id of a question and an answer are needed");
-        handle->deadlines.erase(question_id);
-        return handle->ask(hearsay::client::reply_request(question_id, failed != 0, size),
-                           {static_cast<const char*>(payload), size});
+        return send_answer(handle, question_id, {payload, size}, failed != 0);
+    });
+}
+
+hearsay_code hearsay_reply_with_status(hearsay_client* handle, const char* question_id,
+                                       const void* payload, std::size_t size,
+                                       hearsay_status status) {
+    return guarded(handle, [&] {
+        if (status == HEARSAY_STATUS_OK)
+            return send_answer(handle, question_id, {payload, size}, false);
+        auto before =
+            std::exchange(handle->lock->headers,
+                          hearsay::client::with_status(handle->current_headers(true), status));
+        const hearsay_code code = send_answer(handle, question_id, {payload, size}, true);
+        handle->lock->headers = std::move(before);
+        return code;
     });
 }

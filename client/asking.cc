@@ -51,21 +51,8 @@ std::string text_member(const char* name, const char* text) {
 // `request` with its payload, to those of `to`. What the daemon says of them is kept.
 hearsay_code send_to(hearsay_client* handle, std::string request, const char* const* to,
                      std::size_t count, const void* payload, std::size_t size, Secrecy secrecy) {
-    if (secrecy == Secrecy::sealed) {
-        const auto recipients = hearsay::client::recipients_member(handle, to, count);
-        if (!recipients) return HEARSAY_BAD_ARGUMENT;
-        request += "," + *recipients;
-    } else if (count > 0) {
-        const auto selection = hearsay::client::selection_members(to, count);
-        if (!selection)
-            return handle->fail(HEARSAY_BAD_ARGUMENT, hearsay::client::kSelectionLimits);
-        request += "," + *selection;
-    } else if (to != nullptr) {
-        return handle->fail(HEARSAY_BAD_ARGUMENT, hearsay::client::kEmptySelection);
-    }
-    if (payload == nullptr && size > 0)
-        return handle->fail(HEARSAY_BAD_ARGUMENT, "a payload is needed");
-    request += R"(,"size":)" + std::to_string(size);
+    request += hearsay::client::address_members(to, count, secrecy) +
+               hearsay::client::size_member({payload, size});
     handle->reached = 0;
     handle->away.clear();
     const hearsay_code code = handle->ask(request, {static_cast<const char*>(payload), size});
@@ -89,16 +76,17 @@ hearsay_code publish_letter(hearsay_client* handle, const char* const* to, std::
 
 hearsay_code put_question(hearsay_client* handle, const char* const* to, std::size_t count,
                           const char* topic, const void* payload, std::size_t size,
-                          std::uint32_t timeout_ms, char* question_id, Secrecy secrecy,
-                          const char* more = "") {
+                          std::uint32_t timeout_ms, char* question_id, unsigned flags,
+                          bool is_for_one = false) {
     return guarded(handle, [&] {
-        if (!is_safe_topic(topic)) return refuse_topic(handle);
-        std::string request = secrecy == Secrecy::sealed ? R"("op":"ask.sealed")" : R"("op":"ask")";
-        request += text_member("topic", topic) + more;
-        if (timeout_ms > 0) request += R"(,"timeout":)" + seconds_text(timeout_ms);
+        std::string request = hearsay::client::ask_request(topic, flags, is_for_one);
+        if (timeout_ms > 0)
+            request += hearsay::client::timeout_member(std::chrono::milliseconds(timeout_ms));
+        else if (hearsay::client::has_no_time_left)
+            return handle->fail(HEARSAY_TIMEOUT, hearsay::client::kDeadlinePassed);
         if (handle->cancels_on_close) request += R"(,"while_connected":true)";
-        const hearsay_code code =
-            send_to(handle, std::move(request), to, count, payload, size, secrecy);
+        const hearsay_code code = send_to(handle, std::move(request), to, count, payload, size,
+                                          hearsay::client::secrecy_of(flags));
         if (code != HEARSAY_OK) return code;
         handle->questions.insert(hearsay::text_at(handle->reply, "question"));
         return copy_id(handle, "question", question_id);
@@ -126,14 +114,35 @@ void hearsay::client::note_reach(hearsay_client* handle) {
     handle->away = labels_in(handle->reply, "away");
 }
 
-std::optional<std::string> hearsay::client::recipients_member(hearsay_client* handle,
-                                                              const char* const* to,
-                                                              std::size_t count) {
-    if (count > 0 && count <= kRecipientsMax)
-        if (auto members = selection_members(to, count)) return members;
-    handle->fail(HEARSAY_BAD_ARGUMENT,
-                 "sealing needs 1 to 700 recipients in `to`, of at most 60 KiB of UTF-8 together");
-    return std::nullopt;
+std::string hearsay::client::ask_request(const char* topic, unsigned flags, bool is_for_one) {
+    if (!is_safe_topic(topic)) throw Error(HEARSAY_BAD_ARGUMENT, kTopicRule, "");
+    if ((flags & ~(HEARSAY_ASK_RETRY | HEARSAY_ASK_SEALED | HEARSAY_ASK_WAIT_FOR_RESPONDER)) != 0)
+        throw Error(HEARSAY_BAD_ARGUMENT, "unknown flags", "");
+    std::string request =
+        secrecy_of(flags) == Secrecy::sealed ? R"("op":"ask.sealed")" : R"("op":"ask")";
+    request += text_member("topic", topic);
+    if (is_for_one) request += R"(,"one":true)";
+    if ((flags & HEARSAY_ASK_RETRY) != 0) request += R"(,"retry":true)";
+    if ((flags & HEARSAY_ASK_WAIT_FOR_RESPONDER) != 0) request += R"(,"wait_for_responder":true)";
+    return request;
+}
+
+std::string hearsay::client::address_members(const char* const* to, std::size_t count,
+                                             Secrecy secrecy) {
+    const auto members = selection_members(to, count);
+    if (secrecy == Secrecy::sealed && (count == 0 || count > kRecipientsMax || !members))
+        throw Error(
+            HEARSAY_BAD_ARGUMENT,
+            "sealing needs 1 to 700 recipients in `to`, of at most 60 KiB of UTF-8 together", "");
+    if (!members) throw Error(HEARSAY_BAD_ARGUMENT, kSelectionLimits, "");
+    if (count == 0 && to != nullptr) throw Error(HEARSAY_BAD_ARGUMENT, kEmptySelection, "");
+    return count == 0 ? "" : "," + *members;
+}
+
+std::string hearsay::client::size_member(const hearsay_bytes& payload) {
+    if (payload.data == nullptr && payload.size > 0)
+        throw Error(HEARSAY_BAD_ARGUMENT, "a payload is needed", "");
+    return R"(,"size":)" + std::to_string(payload.size);
 }
 
 hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options* given,
@@ -200,6 +209,10 @@ int hearsay_is_out_of_order(const hearsay_client* handle) {
 }
 const char* hearsay_user(const hearsay_client* handle) { return handle->item.user.c_str(); }
 
+const char* hearsay_role(const hearsay_client* handle, std::size_t index) {
+    return index < handle->item.roles.size() ? handle->item.roles[index].c_str() : nullptr;
+}
+
 std::size_t hearsay_reached(const hearsay_client* handle, const char** too_old) {
     if (too_old != nullptr) *too_old = "";
     return handle->reached;
@@ -238,26 +251,21 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id) {
 hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, std::size_t count,
                          const char* topic, const void* payload, std::size_t size,
                          std::uint32_t timeout_ms, char* question_id) {
-    return put_question(handle, to, count, topic, payload, size, timeout_ms, question_id,
-                        Secrecy::plain);
+    return put_question(handle, to, count, topic, payload, size, timeout_ms, question_id, 0);
 }
 
 hearsay_code hearsay_ask_sealed(hearsay_client* handle, const char* const* to, std::size_t count,
                                 const char* topic, const void* payload, std::size_t size,
                                 std::uint32_t timeout_ms, char* question_id) {
     return put_question(handle, to, count, topic, payload, size, timeout_ms, question_id,
-                        Secrecy::sealed);
+                        HEARSAY_ASK_SEALED);
 }
 
 hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, std::size_t count,
                              const char* topic, const void* payload, std::size_t size,
                              std::uint32_t timeout_ms, unsigned flags, char* question_id) {
-    if ((flags & ~(HEARSAY_ASK_RETRY | HEARSAY_ASK_SEALED)) != 0)
-        return guarded(handle, [&] { return handle->fail(HEARSAY_BAD_ARGUMENT, "unknown flags"); });
-    return put_question(
-        handle, to, count, topic, payload, size, timeout_ms, question_id,
-        (flags & HEARSAY_ASK_SEALED) != 0 ? Secrecy::sealed : Secrecy::plain,
-        (flags & HEARSAY_ASK_RETRY) != 0 ? R"(,"one":true,"retry":true)" : R"(,"one":true)");
+    return put_question(handle, to, count, topic, payload, size, timeout_ms, question_id, flags,
+                        true);
 }
 
 hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id) {
@@ -274,10 +282,12 @@ hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id) {
 }
 
 void hearsay_set_cancel_on_close(hearsay_client* handle, int on) {
+    const hearsay::client::Call call(handle);
     handle->cancels_on_close = on != 0;
 }
 
 int hearsay_is_retryable(const hearsay_client* handle) { return handle->is_retryable ? 1 : 0; }
+hearsay_status hearsay_status_code(const hearsay_client* handle) { return handle->status_code; }
 
 hearsay_code hearsay_set(hearsay_client* handle, const char* key, const char* value,
                          const hearsay_set_options* options) {

@@ -5,37 +5,46 @@
 #include <optional>
 #include <stdexcept>
 
-#include "client/fork_count.h"
 #include "client/handle.h"
 #include "client/hearsay.hpp"
+#include "client/requests.h"
 
 // What every function of hearsay.h begins with.
 namespace hearsay::client {
 
-// The one call that may use a handle. Another one, of a second thread or of a signal handler, would
-// take what belongs to the first.
+// Holds the handle's lock for one call. A second call of the same thread, as from a signal handler,
+// is not alone: it would take what belongs to the first.
 class Call {
 public:
     explicit Call(hearsay_client* handle) : handle_(handle) {
-        std::uint32_t seen = handle->call_under_way;
-        is_alone_ = !is_under_way(*handle) &&
-                    handle->call_under_way.compare_exchange_strong(seen, 1 + fork_count());
+        HandleLock& lock = *handle->lock;
+        lock.lock();
+        is_alone_ = !std::exchange(lock.is_in_call, true);
     }
     ~Call() {
-        if (is_alone_) handle_->call_under_way = 0;
+        HandleLock& lock = *handle_->lock;
+        if (is_alone_) {
+            handle_->end_call();
+            lock.is_in_call = false;
+        }
+        lock.unlock();
     }
     Call(const Call&) = delete;
     Call& operator=(const Call&) = delete;
 
     bool is_alone() const { return is_alone_; }
     static bool is_under_way(const hearsay_client& handle) {
-        return handle.call_under_way == 1 + fork_count();
+        return handle.lock->is_mine() && handle.lock->is_in_call;
     }
 
 private:
     hearsay_client* handle_;
     bool is_alone_;
 };
+
+// hearsay_time_left() has returned 0 to this thread, which has not replied or called hearsay_next()
+// since. A timeout of 0 is then that remainder, and does not stand for the default.
+inline thread_local bool has_no_time_left = false;
 
 // No exception reaches the caller.
 template <typename Work>
@@ -45,7 +54,7 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
     if (!call.is_alone()) return HEARSAY_BAD_ARGUMENT;
     try {
         return work();
-    } catch (const Error& error) {  // of a reply that cannot be read
+    } catch (const Error& error) {  // of an argument, or of a reply that cannot be read
         return handle->fail(error.code(), error.what());
     } catch (const std::length_error&) {  // a size that no memory has, such as (size_t)-1
         return handle->fail(HEARSAY_BAD_ARGUMENT, "a size is too large");
@@ -74,12 +83,16 @@ Sized whole_of(const Sized* given, const std::string& what) {
 // The daemon checks topics. Here only what could make it lose its place in what is sent: then it
 // would read payloads as requests.
 bool is_safe_topic(const char* topic);
+inline constexpr const char* kTopicRule =
+    "a topic has 1 to 255 bytes of UTF-8 without control characters";
 hearsay_code refuse_topic(hearsay_client* handle);
 // The same for a key, a value or an id.
 bool is_text(const char* text);
-// selection_members() of a sealed request; nullopt: it cannot be sent, and the handle has why.
-std::optional<std::string> recipients_member(hearsay_client* handle, const char* const* to,
-                                             std::size_t count);
+// These three return members of a request, the last two with a comma in front. They throw Error.
+// `flags` are those of hearsay_ask_one().
+std::string ask_request(const char* topic, unsigned flags, bool is_for_one);
+std::string address_members(const char* const* to, std::size_t count, Secrecy secrecy);
+std::string size_member(const hearsay_bytes& payload);
 // With the defaults for null. It checks `queue` and `job_key` too, which may be null. Throws Error.
 hearsay_job_options whole_job_options(const hearsay_job_options* given, const char* queue,
                                       const char* job_key);

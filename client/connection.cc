@@ -33,15 +33,9 @@ Failure system_failure(const char* what) {
 
 Failure closed() { return {HEARSAY_CLOSED, "hearsayd has closed the connection"}; }
 
-bool would_block() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
+Failure silent() { return {HEARSAY_TIMEOUT, "hearsayd does not answer"}; }
 
-int poll_ms(const Deadline& deadline) {
-    if (!deadline) return -1;
-    const auto left = *deadline - Clock::now();
-    if (left <= Clock::duration::zero()) return 0;
-    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
-    return static_cast<int>(std::min<std::int64_t>(ms, 1'000'000'000));
-}
+bool would_block() { return errno == EAGAIN || errno == EWOULDBLOCK || errno == EINTR; }
 
 Failure connect_failure(const std::string& path) {
     switch (errno) {
@@ -56,15 +50,6 @@ Failure connect_failure(const std::string& path) {
         default:
             return {HEARSAY_SYSTEM, "cannot connect to " + path + ": " + std::strerror(errno)};
     }
-}
-
-// A socket, in the place of `number` unless that is -1; so the old one is closed.
-int new_socket(int number) {
-    const int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    if (fd < 0 || number < 0) return fd;
-    const int same = dup3(fd, number, O_CLOEXEC);
-    ::close(fd);
-    return same;
 }
 
 // The sizes of the payloads behind `line`. False: they make no sense.
@@ -95,6 +80,14 @@ Deadline deadline_in(int timeout_ms) {
     return Clock::now() + std::chrono::milliseconds(timeout_ms);
 }
 
+int poll_ms(const Deadline& deadline) {
+    if (!deadline) return -1;
+    const auto left = *deadline - Clock::now();
+    if (left <= Clock::duration::zero()) return 0;
+    const auto ms = std::chrono::ceil<std::chrono::milliseconds>(left).count();
+    return static_cast<int>(std::min<std::int64_t>(ms, 1'000'000'000));
+}
+
 std::size_t Frame::size() const {
     std::size_t sum = line.size();
     for (const std::string& payload : payloads) sum += payload.size();
@@ -102,21 +95,14 @@ std::size_t Frame::size() const {
 }
 
 Failure Connection::open(const std::string& path, const Deadline& deadline) {
+    close();
     sockaddr_un address{};
     address.sun_family = AF_UNIX;
-    if (path.empty() || path.size() >= sizeof address.sun_path) {
-        close();
+    if (path.empty() || path.size() >= sizeof address.sun_path)
         return {HEARSAY_BAD_ARGUMENT, "the path of a socket has 1 to 107 bytes"};
-    }
     std::memcpy(address.sun_path, path.data(), path.size());
-    forget();
-    const int number = std::exchange(fd_, -1);
-    fd_ = new_socket(number);
-    if (fd_ < 0) {
-        Failure failure = system_failure("cannot create a socket");
-        if (number >= 0) ::close(number);
-        return failure;
-    }
+    fd_ = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd_ < 0) return system_failure("cannot create a socket");
     while (connect(fd_, reinterpret_cast<const sockaddr*>(&address), sizeof address) != 0) {
         if (errno == EINTR) continue;
         // The daemon does not accept what waits already.
@@ -147,27 +133,25 @@ bool Connection::is_ours() {
 }
 
 void Connection::close() {
+    if (before_close_) before_close_();
     if (fd_ >= 0) ::close(fd_);
     fd_ = -1;
-    forget();
-}
-
-void Connection::forget() {
     in_.clear();
     begin_ = scanned_ = needed_ = 0;
 }
 
-Failure Connection::wait(short events, const Deadline& deadline, short* ready,
-                         Interrupt* interrupt) {
+Failure Connection::wait(short events, const Deadline& deadline, short* ready) {
     pollfd entry{fd_, events, 0};
-    const int count = interrupt == nullptr
-                          ? poll(&entry, 1, poll_ms(deadline))
-                          : interrupt->poll(fd_, events, poll_ms(deadline), &entry.revents);
+    const int count = poll(&entry, 1, poll_ms(deadline));
     *ready = count > 0 ? entry.revents : short{0};
     if (count > 0 || (count < 0 && errno == EINTR)) return {};
     if (count < 0) return system_failure("poll");
-    return {HEARSAY_TIMEOUT,
-            interrupt == nullptr ? "hearsayd does not answer" : "nothing arrived in time"};
+    return silent();
+}
+
+bool Connection::has_input() const {
+    const std::size_t size = in_.size() - begin_;
+    return size > scanned_ && size >= needed_;
 }
 
 bool Connection::has_room() const {
@@ -242,17 +226,18 @@ bool Connection::cut(Frame& frame, Failure& failure) {
     return true;
 }
 
-Failure Connection::read(Frame& frame, const Deadline& deadline, Interrupt* interrupt) {
+Failure Connection::read(Frame& frame, const Deadline& deadline) {
     if (fd_ < 0) return {HEARSAY_CLOSED, "not connected"};
     Failure failure;
     while (!cut(frame, failure)) {
         if (failure.code != HEARSAY_OK) return failure;
-        if (interrupt != nullptr && interrupt->is_over())
-            return {HEARSAY_TIMEOUT, "the wait was interrupted"};
+        const std::size_t size = in_.size() - begin_;
+        const bool may_wait = poll_ms(deadline) != 0;
         short ready = 0;
-        failure = wait(POLLIN, deadline, &ready, interrupt);
-        if (failure.code == HEARSAY_OK && ready != 0) failure = fill();
+        if (may_wait) failure = wait(POLLIN, deadline, &ready);
+        if (failure.code == HEARSAY_OK) failure = fill();
         if (failure.code != HEARSAY_OK) return failure;
+        if (!may_wait && in_.size() - begin_ == size) return silent();
     }
     return {};
 }

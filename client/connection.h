@@ -3,19 +3,21 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "client/hearsay.h"
-#include "client/interrupt.h"
 
 namespace hearsay::client {
 
 // When a call gives up; nullopt: never.
 using Deadline = std::optional<std::chrono::steady_clock::time_point>;
 Deadline deadline_in(int timeout_ms);
+// The time that is left, as poll(2) takes it.
+int poll_ms(const Deadline& deadline);
 
 struct Failure {
     hearsay_code code = HEARSAY_OK;
@@ -33,11 +35,12 @@ struct Frame {
 class Connection {
 public:
     Connection() = default;
+    explicit Connection(std::function<void()> before_close)
+        : before_close_(std::move(before_close)) {}
     ~Connection() { close(); }
     Connection(const Connection&) = delete;
     Connection& operator=(const Connection&) = delete;
 
-    // Keeps the number of the descriptor, if there is one: the program may poll it.
     Failure open(const std::string& path, const Deadline& deadline);
     void close();
     int fd() const { return fd_; }
@@ -52,18 +55,18 @@ public:
     // The same, leaving in `bytes` what is not written: for going on after a timeout.
     Failure write_rest(std::string_view& bytes, const Deadline& deadline);
     // The next frame. HEARSAY_TIMEOUT: none in time; what has come of it is kept.
-    // `interrupt`, if given, makes that come as soon as it is_over().
-    Failure read(Frame& frame, const Deadline& deadline, Interrupt* interrupt = nullptr);
+    Failure read(Frame& frame, const Deadline& deadline);
+    // Whether bytes have been read from the socket that may hold a whole frame.
+    bool has_input() const;
 
 private:
-    void forget();
     // One more read(2). HEARSAY_OK without anything when it would block.
     Failure fill();
-    Failure wait(short events, const Deadline& deadline, short* ready,
-                 Interrupt* interrupt = nullptr);
+    Failure wait(short events, const Deadline& deadline, short* ready);
     // False: not all of it is there.
     bool cut(Frame& frame, Failure& failure);
 
+    std::function<void()> before_close_;
     int fd_ = -1;
     std::uint32_t forks_ = 0;  // when it was opened
     std::string in_;

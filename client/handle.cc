@@ -1,11 +1,14 @@
 #include "client/handle.h"
 
+#include <poll.h>
+
 #include <algorithm>
 #include <utility>
 
 #include "api/json/reader.h"
 #include "api/json/writer.h"
 #include "client/requests.h"
+#include "client/status.h"
 
 using hearsay::json_member;
 using hearsay::json_number;
@@ -15,6 +18,8 @@ using hearsay::client::deadline_in;
 using hearsay::client::Failure;
 using hearsay::client::Frame;
 using hearsay::client::Patience;
+using hearsay::client::poll_ms;
+using hearsay::client::request_line;
 
 namespace {
 
@@ -28,8 +33,6 @@ constexpr std::size_t kAheadMax = 16384;
 
 // Their answers are read that often, so that they neither pile up nor cost a system call each.
 constexpr std::uint64_t kPostsBetweenReads = 64;
-
-constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;
 
 using Clock = std::chrono::steady_clock;
 
@@ -47,10 +50,11 @@ bool is_reason_for_end(std::string_view answer) {
     return !code.empty() && code != "bad_size" && code != "bad_json";
 }
 
+bool is_reply(std::string_view members) { return members.starts_with(R"("op":"reply")"); }
+
 bool is_publishing(std::string_view members) {
     return members.starts_with(R"("op":"publish")") ||
-           members.starts_with(R"("op":"publish.sealed")") ||
-           members.starts_with(R"("op":"reply")");
+           members.starts_with(R"("op":"publish.sealed")") || is_reply(members);
 }
 
 bool takes_headers(std::string_view members) {
@@ -76,16 +80,36 @@ std::string last_id_in(std::string_view line) {
 
 }  // namespace
 
-hearsay_code hearsay_client::fail(Failure failure) {
+hearsay_code hearsay_client::fail(Failure failure, std::string refusal_code) {
     error_text = std::move(failure.text);
-    error_code.clear();
+    error_code = std::move(refusal_code);
+    status_code = hearsay::client::status_of_failure(failure.code, error_code);
     is_retryable = failure.code == HEARSAY_NOT_RUNNING;
     // The rest of a frame, or of an answer, cannot be told from what comes next.
     if (failure.code == HEARSAY_CLOSED || failure.code == HEARSAY_PROTOCOL) connection.close();
     return failure.code;
 }
 
+void hearsay_client::end_call() {
+    keeps_connection = false;
+    if (lock->has_waiter) interrupt.nudge();
+    update_readiness();
+}
+
+void hearsay_client::update_readiness() {
+    if (readiness.fd() < 0) return;
+    const bool is_ours = connection.is_ours();
+    const bool is_cut_off = is_connected && connection.fd() < 0;
+    const bool has_news = !ahead.empty() || batch_index < batch.payloads.size() ||
+                          !refusal.empty() || !inbox.empty() || dropped > 0 ||
+                          connection.has_input() || (is_cut_off && !reconnects && !has_told_end);
+    readiness.update(is_ours ? connection.fd() : -1, has_news || !is_ours,
+                     is_cut_off && reconnects ? Deadline(reconnect.next_attempt_at()) : Deadline());
+}
+
 void hearsay_client::forget() {
+    caller->disconnect();
+    has_told_end = false;
     ahead.clear();
     inbox.clear();
     inbox_size = 0;
@@ -107,16 +131,11 @@ void hearsay_client::forget() {
 hearsay_code hearsay_client::connect() {
     await_posted();
     forget();
-    Failure failure = come_back(deadline_in(timeout_ms), false);
+    // As when a socket is replaced, the descriptor leaves the program's own epoll instance.
+    if (readiness.fd() >= 0) readiness.open();
+    Failure failure = come_back(deadline_in(timeout_ms), true);
     is_connected = failure.code == HEARSAY_OK;
     return is_connected ? HEARSAY_OK : fail(std::move(failure));
-}
-
-std::string hearsay_client::request_line(std::uint64_t id, std::string_view members) {
-    std::string line = "{\"id\":" + std::to_string(id);
-    if (!members.empty()) line += ',';
-    line += members;
-    return line + "}\n";
 }
 
 Patience hearsay_client::patience_for(std::string_view members) const {
@@ -126,6 +145,8 @@ Patience hearsay_client::patience_for(std::string_view members) const {
         patience.extend_while_held(path, timeout_ms, on_held);
     else if ((on_held || !is_timeout_chosen) && hearsay::client::is_changing_jobs(members))
         patience.extend_while_alive(path, timeout_ms, on_held);
+    else if (members.find(R"(,"wait_for_responder":true)") != members.npos)
+        patience.extend_while_alive(path, timeout_ms, nullptr);
     return patience;
 }
 
@@ -134,7 +155,8 @@ hearsay_code hearsay_client::write_request(std::string_view members, std::string
     Written written = try_to_write(members, payload, patience);
     // With a limit, or a daemon that closes each connection would be dialled for ever.
     const Deadline deadline = written.is_cut_off ? deadline_in(timeout_ms) : Deadline();
-    while (written.is_cut_off && reconnects && (!deadline || Clock::now() < *deadline)) {
+    while (written.is_cut_off && reconnects && !keeps_connection &&
+           (!deadline || Clock::now() < *deadline)) {
         patience = patience_for(members);
         written = try_to_write(members, payload, patience);
     }
@@ -147,11 +169,11 @@ hearsay_client::Written hearsay_client::try_to_write(std::string_view members,
     if (failure.code != HEARSAY_OK) return {fail(std::move(failure))};
     const std::uint64_t id = ++last_id;
     std::string line = request_line(id, members);
-    if (!headers.empty() && takes_headers(members)) {
-        line.insert(line.size() - 2, headers);
-        // The daemon would read the payload of a longer line as requests.
-        if (line.size() > kRequestSizeMax)
-            return {fail(HEARSAY_BAD_ARGUMENT, "the headers and the selection exceed 64 KiB")};
+    const std::string& object = current_headers(is_reply(members));
+    if (!object.empty() && takes_headers(members)) {
+        line.insert(line.size() - 2, R"(,"headers":)" + object);
+        if (line.size() > hearsay::client::kRequestSizeMax)
+            return {fail(HEARSAY_BAD_ARGUMENT, hearsay::client::kRequestLimits)};
     }
     line += payload;
     if (is_publishing(members)) slowed.clear();
@@ -198,6 +220,11 @@ hearsay_code hearsay_client::ask(std::string_view members, std::string_view payl
     return code;
 }
 
+hearsay_code hearsay_client::ask_this_daemon(std::string_view members, std::string_view payload) {
+    keeps_connection = true;  // until end_call()
+    return ask(members, payload);
+}
+
 hearsay_code hearsay_client::post(std::string_view members, std::string_view payload) {
     Patience patience = patience_for(members);
     const hearsay_code code = write_request(members, payload, patience);
@@ -230,6 +257,7 @@ hearsay_code hearsay_client::flush(std::size_t& failed) {
     const hearsay_code code = result.refusal.empty() ? HEARSAY_CLOSED : HEARSAY_REFUSED;
     // Not fail(), which would close a connection that has been made since.
     error_code.clear();
+    status_code = HEARSAY_STATUS_UNAVAILABLE;
     error_text = "the connection ended before hearsayd had answered";
     if (code == HEARSAY_REFUSED) fail_refused(result.refusal);
     error_text.insert(0, std::to_string(failed) + " posted messages may not have been published: ");
@@ -286,8 +314,8 @@ hearsay_code hearsay_client::receive_reply(std::uint64_t id, Patience patience) 
 }
 
 hearsay_code hearsay_client::fail_refused(std::string_view answer) {
-    fail(HEARSAY_REFUSED, hearsay::client::refusal_text(answer));
-    error_code = hearsay::text_at(json_member(answer, "error"), "code");
+    fail({HEARSAY_REFUSED, hearsay::client::refusal_text(answer)},
+         hearsay::text_at(json_member(answer, "error"), "code"));
     is_retryable = hearsay::client::is_transient(answer);
     return HEARSAY_REFUSED;
 }
@@ -365,6 +393,7 @@ hearsay_code hearsay_client::next_of_frame(Frame&& frame) {
 
 hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
     const Deadline deadline = deadline_in(wait_ms);
+    headers.note_next();
     if (!finishes_by_hand && item.view.kind == HEARSAY_MESSAGE) following.finish(item.id);
     interrupt.begin(wait_ms < 0);
     const bool is_interrupted = interrupt.is_over();
@@ -397,16 +426,34 @@ hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
         } else {
             tell_finished(1);
             Failure failure = receive(frame, deadline);
-            if (failure.code == HEARSAY_TIMEOUT && interrupt.is_by_signal()) {
+            if (failure.code == HEARSAY_TIMEOUT && interrupt.is_over()) {
+                if (!interrupt.is_by_signal())
+                    return fail(HEARSAY_TIMEOUT, "the wait was interrupted");
                 item.make_signal();
                 return give_out(out);
             }
+            if (failure.code == HEARSAY_TIMEOUT && poll_ms(deadline) != 0) {
+                await_news(deadline);
+                continue;
+            }
+            has_told_end |= failure.code == HEARSAY_CLOSED;
             if (failure.code != HEARSAY_OK) return fail(std::move(failure));
         }
         const hearsay_code code = next_of_frame(std::move(frame));
         if (code == HEARSAY_TIMEOUT || (code == HEARSAY_OK && !is_news())) continue;
         return code == HEARSAY_OK ? give_out(out) : code;
     }
+}
+
+void hearsay_client::await_news(Deadline deadline) {
+    const int fd = connection.fd();
+    const auto attempt_at = reconnect.next_attempt_at();
+    if (fd < 0) deadline = std::min(deadline.value_or(attempt_at), attempt_at);
+    interrupt.prepare();  // while no other thread can end a call, which has to wake this one
+    lock->release_during([&] {
+        short ready = 0;
+        interrupt.poll(fd, POLLIN, poll_ms(deadline), &ready);
+    });
 }
 
 // A daemon that has restarted takes a confirmation only for what it has sent again. So a reader
@@ -613,6 +660,8 @@ hearsay_code hearsay_client::give_out(hearsay_item* out) {
     if (item.view.kind == HEARSAY_MESSAGE) listening.note_message(item.id);
     if (item.view.kind == HEARSAY_MESSAGE && work) work->at_hand = item.id;
     is_retryable = item.view.kind == HEARSAY_ANSWER && hearsay::flag_at(item.line, "retryable");
+    status_code = item.status_code;
+    if (item.view.kind == HEARSAY_QUESTION) headers.note_question();
     *out = item.view;
     return HEARSAY_OK;
 }
@@ -624,19 +673,20 @@ hearsay_code hearsay_client::give_out(hearsay_item* out) {
 Failure hearsay_client::make_ready(const Deadline& deadline) {
     if (!is_connected) return {HEARSAY_CLOSED, "not connected"};
     if (connection.is_ours()) {
-        if (!reconnects) return {};
+        if (!reconnects || keeps_connection) return {};
         if (connection.fd() >= 0 && take_in().code != HEARSAY_CLOSED) return {};
     }
-    return come_back(deadline, false);
+    return come_back(deadline, true);
 }
 
-Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrupted) {
+Failure hearsay_client::come_back(const Deadline& deadline, bool may_pause) {
     if (!connection.is_ours()) {
         listening.let_go_of_values();
         if (work) work->remove_jobs();
         ahead.clear();
         posted = {};
     }
+    connection.close();
     posted.note_end_of_connection();
     lose_questions();
     Failure failure{HEARSAY_CLOSED, "hearsayd closes each connection at once"};
@@ -644,21 +694,14 @@ Failure hearsay_client::come_back(const Deadline& deadline, bool can_be_interrup
         opened_at = Clock::now();
         failure = connection.open(path, deadline);
         send_name();
-        if (failure.code == HEARSAY_OK) failure = listen_again(deadline);
+        if (failure.code == HEARSAY_OK) failure = listen_again(deadline_in(timeout_ms));
+        if (failure.code == HEARSAY_TIMEOUT) connection.close();  // it may have half a request
         return !is_away(failure.code);
-    };
-    const auto pause = [&](int ms) {
-        short ready = 0;
-        if (interrupt.poll(-1, 0, ms, &ready) == 0 || !interrupt.is_over()) return true;
-        failure = {HEARSAY_TIMEOUT, "the wait was interrupted"};
-        return false;
     };
     if (!reconnects)
         attempt();
-    else if (can_be_interrupted)
-        reconnect.run(attempt, deadline, pause);
     else
-        reconnect.run(attempt, deadline);
+        reconnect.run(attempt, may_pause ? deadline : deadline_in(0));
     return failure;
 }
 
@@ -782,14 +825,17 @@ Failure hearsay_client::receive(Frame& frame, const Deadline& deadline) {
     while (true) {
         Failure failure{HEARSAY_CLOSED, "not connected"};
         const bool was_ours = connection.is_ours();
-        if (was_ours) failure = connection.read(frame, deadline, &interrupt);
+        if (was_ours) failure = connection.read(frame, deadline_in(0));
+        if (failure.code == HEARSAY_TIMEOUT) failure.text = "nothing arrived in time";
         if (failure.code == HEARSAY_OK && has_answer_limit) deadlines.note(frame.line);
         if (failure.code == HEARSAY_OK && work && !note_work_event(frame.line)) continue;
         if (failure.code == HEARSAY_OK && watched) keep_events(watched->take_event(frame.line));
         if (failure.code != HEARSAY_CLOSED || !is_connected || (was_ours && !reconnects))
             return failure;
-        failure = come_back(deadline, true);
-        if (reconnects && is_away(failure.code)) return {HEARSAY_TIMEOUT, std::move(failure.text)};
-        if (failure.code != HEARSAY_OK || take_kept(frame)) return failure;
+        failure = come_back(deadline, false);
+        const bool is_awaited = reconnects && is_away(failure.code);
+        if (failure.code != HEARSAY_OK && !is_awaited) return failure;
+        if (take_kept(frame)) return {};
+        if (is_awaited) return {HEARSAY_TIMEOUT, std::move(failure.text)};
     }
 }

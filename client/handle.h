@@ -10,14 +10,19 @@
 #include <string_view>
 #include <vector>
 
+#include "client/caller.h"
 #include "client/connection.h"
 #include "client/deadlines.h"
 #include "client/following.h"
+#include "client/handle_lock.h"
+#include "client/headers.h"
 #include "client/interrupt.h"
 #include "client/known_values.h"
 #include "client/listening.h"
 #include "client/patience.h"
+#include "client/per_process.h"
 #include "client/posted.h"
+#include "client/readiness.h"
 #include "client/reconnect.h"
 #include "client/work.h"
 
@@ -38,7 +43,9 @@ struct Item {
     std::string payload;
     std::string user;
     std::string headers_json;  // empty: there are none
-    std::vector<std::pair<std::string, std::string>> headers;
+    HeaderList headers;
+    std::vector<std::string> roles;
+    hearsay_status status_code = HEARSAY_STATUS_OK;  // of an answer
     bool is_sealed = false;
     bool is_out_of_order = false;
     hearsay_item view{};
@@ -72,7 +79,12 @@ struct hearsay_client {
     // What arrives while a call waits for its answer is kept up to here, then dropped and counted.
     static constexpr std::size_t kInboxSizeMax = std::size_t{64} << 20;
 
-    hearsay::client::Connection connection;
+    // It guards all other members but `interrupt` and those that hearsay_call() reads: `caller`,
+    // `calls_wait_for_daemon`, `is_connected`, `path` and `naming`.
+    mutable hearsay::client::PerProcess<hearsay::client::HandleLock> lock;
+    hearsay::client::PerProcess<hearsay::client::Caller> caller;
+    hearsay::client::Readiness readiness;  // open once the program has asked for it
+    hearsay::client::Connection connection{[this] { readiness.forget_socket(); }};
     hearsay::client::Interrupt interrupt;
     hearsay::client::Reconnect reconnect;
     hearsay::client::Listening listening;
@@ -89,19 +101,20 @@ struct hearsay_client {
     bool cancels_on_close = false;
     // The program queues jobs itself, so it gets "job_recalled" for those that it was given.
     bool shows_recalls = false;
-    bool is_retryable = false;  // of the last failure or item
-    std::string headers;        // the member for all that is sent, with its comma; empty: none
-    std::string naming;         // the request with the name of the program; empty: it has none
+    bool is_retryable = false;                       // of the last failure or item
+    hearsay_status status_code = HEARSAY_STATUS_OK;  // likewise
+    hearsay::client::OutgoingHeaders headers;
+    std::string naming;  // the request with the name of the program; empty: it has none
     std::string path;
     int timeout_ms = 5000;
     bool is_timeout_chosen = false;  // by the program: then it also ends a publish that is held
     hearsay::client::Patience::OnHeld on_held;         // if set, such a publish always waits
     void (*on_warning)(const std::string&) = nullptr;  // for each of a reply's "warnings"
-    bool is_connected = false;                         // as far as the program knows
+    std::atomic<bool> is_connected = false;            // as far as the program knows
     bool reconnects = false;
-    // 0: no call is under way; else 1 + fork_count(), so that a child is not kept waiting for a
-    // thread that only its parent has.
-    std::atomic<std::uint32_t> call_under_way = 0;
+    bool keeps_connection = false;                      // the call under way uses ask_this_daemon()
+    std::atomic<bool> calls_wait_for_daemon = false;    // the program has asked for `reconnects`
+    bool has_told_end = false;                          // next() has returned HEARSAY_CLOSED
     std::chrono::steady_clock::time_point opened_at{};  // the last connection
     std::uint64_t listening_request = 0;  // that went on listening and is not answered yet
     std::uint64_t repeated_from = 0;      // the first of the requests that went on with the rest
@@ -135,12 +148,20 @@ struct hearsay_client {
 
     // To `path`; forgets what was before.
     hearsay_code connect();
-    hearsay_code fail(hearsay::client::Failure failure);
+    // Wakes whoever waits for next(), in it or on the descriptor, if it may have something now.
+    void end_call();
+    void update_readiness();
+    hearsay_code fail(hearsay::client::Failure failure, std::string refusal_code = "");
     hearsay_code fail(hearsay_code code, std::string text) {
         return fail(hearsay::client::Failure{code, std::move(text)});
     }
     // Sends `members` ("\"op\":...", without braces) and `payload`; `reply` is then the answer.
     hearsay_code ask(std::string_view members, std::string_view payload = {});
+    // The same for what has no meaning to another daemon, so that none is waited for.
+    hearsay_code ask_this_daemon(std::string_view members, std::string_view payload = {});
+    const std::string& current_headers(bool is_reply) const {
+        return lock->headers ? *lock->headers : headers.current(is_reply);
+    }
     // Sends a publish, whose answer goes to `posted`.
     hearsay_code post(std::string_view members, std::string_view payload);
     // Until the daemon has answered for all of them, or the connection has ended.
@@ -186,15 +207,14 @@ private:
     std::string take_last_answers(std::uint64_t id);
     void note_reply(std::string_view members, hearsay_code code);
     void note_warnings(std::string_view answer);
-    static std::string request_line(std::uint64_t id, std::string_view members);
     hearsay_code fail_refused(std::string_view answer);
 
     // ---- coming back
     // So that a request can be sent.
     hearsay::client::Failure make_ready(const hearsay::client::Deadline& deadline);
-    // Connects anew and listens on, behind all that has come.
-    hearsay::client::Failure come_back(const hearsay::client::Deadline& deadline,
-                                       bool can_be_interrupted);
+    // Connects anew and listens on, behind all that has come. Without `may_pause` it makes one
+    // attempt at most.
+    hearsay::client::Failure come_back(const hearsay::client::Deadline& deadline, bool may_pause);
     hearsay::client::Failure listen_again(const hearsay::client::Deadline& deadline);
     void lose_questions();
     void keep_events(std::vector<std::string> lines);
@@ -214,8 +234,11 @@ private:
     std::string newest_id() const;
     // Of an answer that no call waits for.
     void note_answer(std::string_view line);
+    // Waits for no frame. `deadline` is for a daemon that is slow to accept a connection.
     hearsay::client::Failure receive(hearsay::client::Frame& frame,
                                      const hearsay::client::Deadline& deadline);
+    // Waits without the lock until receive() or the inbox may have something.
+    void await_news(hearsay::client::Deadline deadline);
 
     // Tells the daemon what is finished, if that is so much, and waits for no answer.
     void tell_finished(std::size_t at_least);

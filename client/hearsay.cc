@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <cstring>
+#include <mutex>
 #include <new>
 
 #include "api/json/reader.h"
@@ -101,8 +102,7 @@ bool hearsay::client::is_safe_topic(const char* topic) {
 }
 
 hearsay_code hearsay::client::refuse_topic(hearsay_client* handle) {
-    return handle->fail(HEARSAY_BAD_ARGUMENT,
-                        "a topic has 1 to 255 bytes of UTF-8 without control characters");
+    return handle->fail(HEARSAY_BAD_ARGUMENT, kTopicRule);
 }
 
 hearsay_code hearsay::client::copy_id(hearsay_client* handle, const char* member, char* id) {
@@ -123,7 +123,16 @@ void hearsay_free(hearsay_client* handle) {
     delete handle;
 }
 
+void hearsay_lock(hearsay_client* handle) {
+    if (handle != nullptr) handle->lock->lock();
+}
+
+void hearsay_unlock(hearsay_client* handle) {
+    if (handle != nullptr) handle->lock->unlock();
+}
+
 void hearsay_set_timeout(hearsay_client* handle, int timeout_ms) {
+    const Call call(handle);
     handle->timeout_ms = timeout_ms;
     handle->is_timeout_chosen = true;
 }
@@ -138,7 +147,10 @@ hearsay_code hearsay_connect(hearsay_client* handle, const char* path) {
     });
 }
 
-void hearsay_set_reconnect(hearsay_client* handle, int on) { handle->reconnects = on != 0; }
+void hearsay_set_reconnect(hearsay_client* handle, int on) {
+    const Call call(handle);
+    handle->calls_wait_for_daemon = handle->reconnects = on != 0;
+}
 
 hearsay_code hearsay_set_program_name(hearsay_client* handle, const char* name) {
     return guarded(handle, [&] {
@@ -156,14 +168,32 @@ hearsay_code hearsay_set_program_name(hearsay_client* handle, const char* name) 
 }
 
 void hearsay_close(hearsay_client* handle) {
+    const std::scoped_lock lock(*handle->lock);
     guarded(handle, [&] { return handle->await_posted(); });
     handle->is_connected = false;
     handle->connection.close();
+    handle->readiness.close();
     handle->forget();
+    handle->end_call();
 }
 
 const char* hearsay_socket_path(const hearsay_client* handle) { return handle->path.c_str(); }
-int hearsay_fd(const hearsay_client* handle) { return handle->connection.fd(); }
+
+int hearsay_is_connected(const hearsay_client* handle) {
+    const std::scoped_lock lock(*handle->lock);
+    return handle->connection.fd() >= 0 ? 1 : 0;
+}
+
+int hearsay_fd(const hearsay_client* handle) {
+    const std::scoped_lock lock(*handle->lock);
+    const int socket = handle->connection.fd();
+    if (socket < 0 && !(handle->is_connected && handle->reconnects)) return -1;
+    // The descriptor is made on demand, since most handles need none.
+    auto& changed = const_cast<hearsay_client&>(*handle);
+    if (handle->readiness.fd() < 0) changed.readiness.open();
+    changed.update_readiness();
+    return handle->readiness.fd() >= 0 ? handle->readiness.fd() : socket;
+}
 
 const char* hearsay_error_text(const hearsay_client* handle) {
     if (Call::is_under_way(*handle)) return "another call with this handle is under way";
@@ -345,6 +375,10 @@ hearsay_code hearsay_events(hearsay_client* handle, int on) {
 hearsay_code hearsay_next(hearsay_client* handle, hearsay_item* item, int wait_ms) {
     return guarded(handle, [&] {
         if (item == nullptr) return handle->fail(HEARSAY_BAD_ARGUMENT, "an item is needed");
+        if (handle->lock->has_waiter)
+            return handle->fail(HEARSAY_BAD_ARGUMENT,
+                                "another thread waits in hearsay_next(); let one thread read");
+        hearsay::client::has_no_time_left = false;
         return handle->next(item, wait_ms);
     });
 }

@@ -7,7 +7,7 @@
  * later.
  *
  * Every call blocks until it is done, at most as long as hearsay_set_timeout() says; hearsay_next()
- * is told how long. Nothing prints, raises signals or touches global state.
+ * and hearsay_call() are told how long. Nothing prints, raises signals or touches global state.
  *
  * Strings are UTF-8 and end with a zero byte; payloads are any bytes. What a call returns through
  * a pointer belongs to the handle and is good until the next call with it.
@@ -18,12 +18,14 @@
  * it returns HEARSAY_SIGNAL, so that the program can look at a flag that its handler sets. A signal
  *   just before that call is missed by it, unless the handler calls hearsay_interrupt(). A broken
  *   connection raises no SIGPIPE.
- * - Threads use a handle one at a time. A call that finds another one under way does nothing and
- *   returns HEARSAY_BAD_ARGUMENT. hearsay_interrupt() may be called at any time, from any thread;
- *   hearsay_set_...(), hearsay_close() and hearsay_free() only while no call is under way.
- * - After a fork() both processes may use the handle. The first call of the child connects anew, in
- *   the place of the old descriptor, and goes on listening behind the last message that came; so
- * each process gets every message. A child whose parent has ended keeps the connection as it is.
+ * - Threads may share a handle. Their calls take turns, except that hearsay_call() and a
+ *   hearsay_next() that waits hold up nobody. One thread at a time may wait in hearsay_next(), and
+ *   its item stays good until the next one. To read any other result from a shared handle, such as
+ *   an error, use hearsay_lock(). hearsay_connect(), hearsay_set_program_name() and hearsay_free()
+ *   need the handle alone. A signal handler may call only hearsay_interrupt().
+ * - After a fork() both processes may use the handle. The first call of the child connects anew and
+ *   goes on listening behind the last message that came; so each process gets every message. A
+ *   child whose parent has ended keeps the connection as it is.
  * - When the daemon ends, as for an upgrade, calls return HEARSAY_CLOSED. The program then connects
  *   and subscribes again, with `since_id`; or hearsay_set_reconnect() does all that. After
  *   HEARSAY_CLOSED and HEARSAY_TIMEOUT a request may have been done or not: none is sent twice,
@@ -49,6 +51,30 @@ typedef enum hearsay_code {
     HEARSAY_SYSTEM = 8         /* the system refused something: out of memory, of descriptors */
 } hearsay_code;
 
+/* Why a request has failed: the status codes of gRPC. */
+typedef enum hearsay_status {
+    HEARSAY_STATUS_OK = 0,
+    HEARSAY_STATUS_CANCELLED = 1,
+    HEARSAY_STATUS_UNKNOWN = 2,
+    HEARSAY_STATUS_INVALID_ARGUMENT = 3,
+    HEARSAY_STATUS_DEADLINE_EXCEEDED = 4,
+    HEARSAY_STATUS_NOT_FOUND = 5,
+    HEARSAY_STATUS_ALREADY_EXISTS = 6,
+    HEARSAY_STATUS_PERMISSION_DENIED = 7,
+    HEARSAY_STATUS_RESOURCE_EXHAUSTED = 8,
+    HEARSAY_STATUS_FAILED_PRECONDITION = 9,
+    HEARSAY_STATUS_ABORTED = 10,
+    HEARSAY_STATUS_OUT_OF_RANGE = 11,
+    HEARSAY_STATUS_UNIMPLEMENTED = 12,
+    HEARSAY_STATUS_INTERNAL = 13,
+    HEARSAY_STATUS_UNAVAILABLE = 14,
+    HEARSAY_STATUS_DATA_LOSS = 15,
+    HEARSAY_STATUS_UNAUTHENTICATED = 16
+} hearsay_status;
+
+/* Such as "NOT_FOUND". */
+const char* hearsay_status_name(hearsay_status status);
+
 typedef struct hearsay_client hearsay_client;
 
 /* Where the daemon listens unless told otherwise. */
@@ -64,6 +90,11 @@ const char* hearsay_library_version(void);
 hearsay_client* hearsay_new(void);
 /* Closes and frees. NULL is fine. */
 void hearsay_free(hearsay_client* handle);
+
+/* Keeps the calls of other threads out, so that this thread can read the results of its own. Pairs
+ * may be nested. A hearsay_next() that waits lets the other threads in meanwhile. */
+void hearsay_lock(hearsay_client* handle);
+void hearsay_unlock(hearsay_client* handle);
 
 /* For every later call, in milliseconds; negative: no limit. Until this is called it is 5000, not
  * counting the time for which the daemon holds a message back: see hearsay_publish(). */
@@ -89,10 +120,14 @@ hearsay_code hearsay_set_program_name(hearsay_client* handle, const char* name);
 /* The path of the last hearsay_connect(). */
 const char* hearsay_socket_path(const hearsay_client* handle);
 
-/* For poll(): readable means that hearsay_next() with a wait of 0 may have something. Call that
- * until it says HEARSAY_TIMEOUT before polling again. -1 when not connected: with
- * hearsay_set_reconnect() call hearsay_next() now and then until there is one, a new one. */
+/* A descriptor for poll(), epoll and the like; never read or close it. It is readable whenever
+ * hearsay_next() has something to give or to do, so call that with a wait of 0 until it says
+ * HEARSAY_TIMEOUT. With hearsay_set_reconnect() it lasts over the daemon's restarts, until
+ * hearsay_connect() or hearsay_close(); without, -1 is returned once the connection has ended. The
+ * child of a fork() has to call this again before it polls. */
 int hearsay_fd(const hearsay_client* handle);
+/* 0: the handle is not connected, or has noticed that the daemon is away. Else 1. */
+int hearsay_is_connected(const hearsay_client* handle);
 
 /* About the last call that failed: a sentence; and, after HEARSAY_REFUSED, the code of
  * docs/reference/API.md ("busy"), else "". */
@@ -101,6 +136,8 @@ const char* hearsay_error_code(const hearsay_client* handle);
 /* After a call has failed, or hearsay_next() has given a HEARSAY_ANSWER: 1 if it is certain that
  * nothing was done, so that it is safe to try again after a pause. Else 0. */
 int hearsay_is_retryable(const hearsay_client* handle);
+/* The status code of the same failure or answer. */
+hearsay_status hearsay_status_code(const hearsay_client* handle);
 
 /* ---- asking ----------------------------------------------------------------------------- */
 
@@ -225,13 +262,29 @@ size_t hearsay_reached(const hearsay_client* handle, const char** too_old);
  * "NAME=VALUE"; with `count` 0, and after an error, it has none. They are signed and sealed with
  * the payload.
  *
+ * Headers that are set while a question is unanswered, or is the last item, belong to that
+ * question's caller. They go with one reply at most, and end when hearsay_next() gives another
+ * question. Then the earlier headers apply again.
+ *
  * A name has 1 to 64 of a-z 0-9 - _ . and is lowered; a value is text without control characters.
  * There are at most 16, of 2,048 bytes together. Sending others is refused with "bad_headers". */
 hearsay_code hearsay_set_headers(hearsay_client* handle, const char* const* headers, size_t count);
+/* Between hearsay_lock() and its hearsay_unlock(), this thread's calls have these headers and no
+ * others. A hearsay_next() that waits ends that too. */
+hearsay_code hearsay_override_headers(hearsay_client* handle, const char* const* headers,
+                                      size_t count);
 /* Of the message, question or answer that hearsay_next() gave last: the value of this header, or
  * NULL; and all of them as a JSON object, "{}" if there are none. Good until the next item. */
 const char* hearsay_header(const hearsay_client* handle, const char* name);
 const char* hearsay_headers(const hearsay_client* handle);
+
+typedef struct hearsay_header_view {
+    const char* name;
+    const char* value;
+} hearsay_header_view;
+
+/* The same headers one by one, from index 0. Behind the last one `name` is NULL. */
+hearsay_header_view hearsay_header_at(const hearsay_client* handle, size_t index);
 
 /* ---- kept messages ---------------------------------------------------------------------- */
 
@@ -259,8 +312,10 @@ hearsay_code hearsay_withdraw(hearsay_client* handle, const char* message_id);
  *         if (item.kind == HEARSAY_ANSWER)
  *             printf("%s: %s %s\n", item.label, item.event, (const char*)item.payload);
  *
- * `timeout_ms`: for how long a host may be silent; 0: 10 seconds. `question_id`, if not NULL, gets
- * HEARSAY_MESSAGE_ID_SIZE bytes at most. */
+ * `timeout_ms`: for how long a host may be silent, rounded up to 100; 0: 10 seconds. But a 0 that
+ * hearsay_time_left() has given to this thread fails with HEARSAY_TIMEOUT, until the thread replies
+ * or calls hearsay_next(). `question_id`, if not NULL, gets HEARSAY_MESSAGE_ID_SIZE bytes at most.
+ */
 hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t count,
                          const char* topic, const void* payload, size_t size, uint32_t timeout_ms,
                          char* question_id);
@@ -270,6 +325,8 @@ hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t c
 #define HEARSAY_ASK_RETRY 1u
 /* As hearsay_ask_sealed(). */
 #define HEARSAY_ASK_SEALED 2u
+/* Without a responder the request waits for one, until its timeout. It needs hearsayd 0.7.0. */
+#define HEARSAY_ASK_WAIT_FOR_RESPONDER 4u
 
 /* hearsay_ask() for one responder of many, chosen by load: one HEARSAY_ANSWER comes, then
  * HEARSAY_ASKED. Without a responder it is refused with "no_responders", or the answer is "nobody".
@@ -278,6 +335,41 @@ hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t c
 hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size_t count,
                              const char* topic, const void* payload, size_t size,
                              uint32_t timeout_ms, unsigned flags, char* question_id);
+
+/* Zero it, set `size`, then what you need. */
+typedef struct hearsay_call_options {
+    size_t size;           /* sizeof(hearsay_call_options), so that members can be added */
+    unsigned flags;        /* as of hearsay_ask_one() */
+    const char* const* to; /* as of hearsay_publish_to(); NULL: all hosts */
+    size_t to_count;
+    const char* const* headers; /* "NAME=VALUE"; those of hearsay_set_headers() are not sent */
+    size_t header_count;
+} hearsay_call_options;
+
+typedef struct hearsay_result {
+    hearsay_code code; /* HEARSAY_REFUSED also if the responder has failed */
+    hearsay_status status_code;
+    /* As hearsay_error_code(); or "error", "gone" or "silent", as of a HEARSAY_ANSWER. */
+    const char* error_code;
+    int is_retryable;    /* as hearsay_is_retryable() */
+    const char* payload; /* the reply, or the text of the error; a zero byte follows it */
+    size_t payload_size;
+    const hearsay_header_view* headers; /* of the reply, also if it is an error */
+    size_t header_count;
+    const char* host; /* the key of the host that was asked; "": none was */
+    const char* label;
+} hearsay_result;
+
+/* Asks one responder of many, and waits for its reply. Any number of threads may do so at once, on
+ * one further connection to the daemon. Free the result; it is NULL only without memory.
+ *
+ * `timeout_ms` may be any remainder of a deadline: with 0 or less the call fails at once, and more
+ * than an hour counts as an hour. Within that time the call waits for a daemon that is away, after
+ * hearsay_set_reconnect(). With HEARSAY_ASK_WAIT_FOR_RESPONDER it does so too, and repeats whatever
+ * has failed as retryable. Signals and hearsay_interrupt() do not end it. `options` may be NULL. */
+hearsay_result* hearsay_call(hearsay_client* handle, const char* topic, const void* payload,
+                             size_t size, int timeout_ms, const hearsay_call_options* options);
+void hearsay_free_result(hearsay_result* result);
 
 /* Gives a question up, and its responders are told. What has come of it so far is followed by
  * HEARSAY_ASKED. Harmless for one that is over. */
@@ -313,11 +405,17 @@ hearsay_code hearsay_answer_limited(hearsay_client* handle, const char* const* t
  * late, cancelled or answered, or the daemon has ended. -1: the call is wrong. It never waits, and
  * the last item stays good, so call it now and then during long work. */
 int hearsay_time_left(hearsay_client* handle, const char* question_id);
+/* 1 where hearsay_time_left() would return 0. Else 0. */
+int hearsay_is_cancelled(hearsay_client* handle, const char* question_id);
 
 /* The answer, of at most 1 MiB. `failed` not 0: this says what went wrong. HEARSAY_REFUSED with
- * "no_such_question": it came too late, or there was one already. */
+ * "no_such_question": it came too late, there was one already, or the daemon has restarted. */
 hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, const void* payload,
                            size_t size, int failed);
+/* The same with a status code, which takes one of the 16 headers. Any but HEARSAY_STATUS_OK fails
+ * the request; hearsay_reply() fails it with HEARSAY_STATUS_UNKNOWN. */
+hearsay_code hearsay_reply_with_status(hearsay_client* handle, const char* question_id,
+                                       const void* payload, size_t size, hearsay_status status);
 
 /* ---- sealed messages -------------------------------------------------------------------- */
 
@@ -341,6 +439,9 @@ int hearsay_is_sealed(const hearsay_client* handle);
 /* Of the same: the user who sent it, if the sender's daemon says so, else "". This is that host's
  * claim: good for logs, not for permissions. */
 const char* hearsay_user(const hearsay_client* handle);
+/* Of the question that hearsay_next() gave last: the roles of the host that asks, one by one from
+ * index 0. NULL: there are no more. */
+const char* hearsay_role(const hearsay_client* handle, size_t index);
 
 /* Of the message that hearsay_next() gave last: 1 if an ordered subscription has already had a
  * later one of its publisher, else 0. */

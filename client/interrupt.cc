@@ -17,8 +17,12 @@ Interrupt::~Interrupt() {
 void Interrupt::raise() {
     const int error = errno;
     is_raised_ = true;
-    if (const int fd = fd_; fd >= 0) eventfd_write(fd, 1);
+    nudge();
     errno = error;
+}
+
+void Interrupt::nudge() {
+    if (const int fd = fd_; fd >= 0) eventfd_write(fd, 1);
 }
 
 void Interrupt::begin(bool ends_on_signal) {

@@ -16,6 +16,9 @@ public:
 
     // Async-signal-safe.
     void raise();
+    // Makes poll() return without ending the wait. It has no effect before prepare().
+    void nudge();
+    void prepare() { own_fd(); }
 
     // Before a wait. `ends_on_signal`: so does any handler of the program that runs meanwhile.
     void begin(bool ends_on_signal);

@@ -3,6 +3,7 @@
 
 #include "api/json/reader.h"
 #include "client/handle.h"
+#include "client/status.h"
 
 namespace hearsay::client {
 namespace {
@@ -52,6 +53,8 @@ bool Item::read_talk() {
     if (event == "answer") {
         view.kind = HEARSAY_ANSWER;
         take("status", event);
+        status_code = take_status(line, headers);
+        if (status_code != HEARSAY_STATUS_OK) headers_json = headers_object(headers);
         take("host", publisher);
     } else if (event == "asked" || event == "lost" || event == "abandoned") {
         view.kind = HEARSAY_ASKED;
@@ -59,6 +62,7 @@ bool Item::read_talk() {
         for (std::string_view one; missing.next(one);) ++view.missed;
     } else if (event == "question") {
         view.kind = HEARSAY_QUESTION;
+        roles = texts_at(line, "roles");
         read_number(json_member(line, "timeout"), view.lifetime);
     } else if (event == "value") {
         view.kind = HEARSAY_VALUE;
@@ -144,9 +148,7 @@ bool Item::read_members(std::string_view object) {
         if (key == "user") user = json_text(value).value_or("");
         if (key == "headers") {
             headers_json = value;
-            ObjectScanner each(value);
-            for (std::string_view header, text; each.next(header, text);)
-                headers.emplace_back(header, json_text(text).value_or(""));
+            headers = read_headers(value);
         }
         if (key == "count") is_good = read_number(value, run_size) && run_size > 0;
     }

@@ -46,8 +46,9 @@ void note_poster(hearsay_client* handle) {
 }
 
 void report_unflushed(hearsay_client* handle, const char* occasion) {
-    const hearsay_code code = hearsay_flush(handle, nullptr);
-    // The latter means that another thread is in a call with the handle.
+    // A call that is under way, in another thread or below a signal handler, may never end.
+    const std::unique_lock lock(*handle->lock, std::try_to_lock);
+    const hearsay_code code = lock ? hearsay_flush(handle, nullptr) : HEARSAY_BAD_ARGUMENT;
     if (code == HEARSAY_OK || code == HEARSAY_BAD_ARGUMENT) return;
     std::fprintf(stderr, "hearsay: %s before flush(): %s\n", occasion, hearsay_error_text(handle));
     posters().has_failure = true;

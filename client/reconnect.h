@@ -20,6 +20,7 @@ public:
     // Repeats `attempt` until it is done. False: the deadline has passed, or `pause` gave up.
     // A program with an event loop of its own calls this in each turn, with deadline_in(0).
     bool run(const Attempt& attempt, const Deadline& deadline = {}, const Pause& pause = nullptr);
+    std::chrono::steady_clock::time_point next_attempt_at() const { return next_at_; }
 
 private:
     std::chrono::steady_clock::time_point next_at_{};

@@ -31,6 +31,18 @@ std::string seconds_text(std::uint64_t milliseconds) {
     return text;
 }
 
+std::string request_line(std::uint64_t id, std::string_view members) {
+    std::string line = "{\"id\":" + std::to_string(id);
+    if (!members.empty()) line += ',';
+    line += members;
+    return line + "}\n";
+}
+
+std::string timeout_member(std::chrono::milliseconds timeout) {
+    const auto ms = static_cast<std::uint64_t>(std::max(timeout, kAskTimeoutMin).count());
+    return R"(,"timeout":)" + seconds_text(ms);
+}
+
 std::string publish_request(const char* topic, const hearsay_publish_options* options,
                             Secrecy secrecy) {
     std::string request = secrecy == Secrecy::sealed ? R"("op":"publish.sealed","topic":)"

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <optional>
@@ -21,6 +22,21 @@ inline bool is_denial(std::string_view code) { return code == "forbidden" || cod
 bool is_transient(std::string_view reply);
 // Returns the message of a refusal, with advice if the daemon does not know the operation or a key.
 std::string refusal_text(std::string_view reply);
+
+// The daemon would read the payload of a longer line as requests.
+inline constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;
+inline constexpr const char* kRequestLimits = "the headers and the selection exceed 64 KiB";
+std::string request_line(std::uint64_t id, std::string_view members);
+
+// The daemon's range for the timeout of a question.
+inline constexpr std::chrono::milliseconds kAskTimeoutMin{100};
+inline constexpr std::chrono::milliseconds kAskTimeoutMax = std::chrono::hours(1);
+inline constexpr const char* kDeadlinePassed = "the deadline has passed, so nothing was asked";
+// With its comma. A shorter timeout is raised to the daemon's least.
+std::string timeout_member(std::chrono::milliseconds timeout);
+inline Secrecy secrecy_of(unsigned ask_flags) {
+    return (ask_flags & HEARSAY_ASK_SEALED) != 0 ? Secrecy::sealed : Secrecy::plain;
+}
 
 // All but its "size" or "sizes".
 std::string publish_request(const char* topic, const hearsay_publish_options* options,

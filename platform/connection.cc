@@ -30,7 +30,7 @@ void pin_network(client::Client& client) { client.request(R"({"op":"network.pin"
 
 int bounded_wait(const client::Client& client, int wait_ms) {
     const bool is_bounded = wait_ms >= 0 && wait_ms < client::Reconnect::kPauseMs;
-    return client.fd() >= 0 || is_bounded ? wait_ms : client::Reconnect::kPauseMs;
+    return client.is_connected() || is_bounded ? wait_ms : client::Reconnect::kPauseMs;
 }
 
 config::Config config_in_force(client::Client& daemon) {

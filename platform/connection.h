@@ -18,7 +18,7 @@ void wait_for_daemon(const std::function<void()>& attempt);
 // keeper of this host (NetworkState::distrust). Throws client::Error.
 void pin_network(client::Client& client);
 
-// The time limit for a poll() on client.fd(), of which there is none while the client reconnects.
+// The time limit for a poll(), so that a loop keeps turning while the client has no daemon.
 int bounded_wait(const client::Client& client, int wait_ms);
 
 // As the daemon has it; a service that reads no file cannot differ. Throws client::Error, or

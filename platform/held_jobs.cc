@@ -80,7 +80,7 @@ void HeldJobs::advance() {
     extend_at_ = Clock::now() + timeout_ / 3;
     // Resuming a job extends it too, so a new connection is not waited for.
     for (const auto& [id, delay_ms] : retry_delays_ms_)
-        if (client_.fd() >= 0 && client_.get()->listening_request == 0)
+        if (client_.is_connected() && client_.get()->listening_request == 0)
             hearsay_extend(client_.get(), id.c_str());
 }
 

@@ -8,8 +8,8 @@
 
 #include "addons/handlers/health.h"
 #include "addons/handlers/status.h"
-#include "api/json/reader.h"
 #include "api/clients.h"
+#include "api/json/reader.h"
 #include "api/names.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
@@ -161,7 +161,7 @@ void Service::look_around() {
         if (listed.handler.takes_orders) answered.insert(listed.handler.topic);
     if (answered != answered_) answer_topics(answered);
     catch_up();
-    if (!is_replaced_ && client_.fd() >= 0 && Clock::now() >= next_file_look_) {
+    if (!is_replaced_ && client_.is_connected() && Clock::now() >= next_file_look_) {
         next_file_look_ = Clock::now() + kFileLookInterval;
         runner_.take_missed_files(places_.handlers);
     }

@@ -306,14 +306,14 @@ void RunCourse::release_parked(bool is_halted) {
         return entry.second.step != Step::park && !entry.second.is_over();
     };
     if (!is_halted && std::ranges::any_of(hosts_, is_pending)) return;
-    if (client_.fd() < 0 && is_halted) {
+    if (!client_.is_connected() && is_halted) {
         warn("the queued order is not withdrawn yet, because this host's hearsayd is not running");
         if (daemon_lost_at_ == Clock::time_point()) daemon_lost_at_ = Clock::now();
         if (Clock::now() < daemon_lost_at_ + kLostAfter) return;
     }
     bool is_withdrawn = false;
     try {
-        if (client_.fd() >= 0) is_withdrawn = !promise_.refresh(client_);  // by another client
+        if (client_.is_connected()) is_withdrawn = !promise_.refresh(client_);  // by another client
         if (is_halted && !is_withdrawn && promise_.order) promise_.order->withdraw(client_);
         is_withdrawn |= is_halted;
     } catch (const Error& error) {
@@ -414,7 +414,7 @@ void RunCourse::ask(RunStep step, const std::vector<std::string>& ids) {
     const auto timeout_ms =
         static_cast<std::uint32_t>(kSilentAfterMs + text.size() / kSlowBytesPerMs);
     try {
-        if (client_.fd() < 0)
+        if (!client_.is_connected())
             throw Error(HEARSAY_CLOSED, "this host's hearsayd is not running", "");
         const std::string question = client_.ask_sealed(api::kRunTopic, text, ids, timeout_ms);
         has_asked_ = true;

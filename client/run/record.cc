@@ -116,7 +116,8 @@ bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
         return opening_.empty() || driving_connection_ == daemon_.get()->opened_at;
     };
     if (unwritten_.empty() && is_driving()) return true;
-    if (daemon_.fd() < 0) throw Error(HEARSAY_CLOSED, "this host's hearsayd is not running", "");
+    if (!daemon_.is_connected())
+        throw Error(HEARSAY_CLOSED, "this host's hearsayd is not running", "");
     if (!is_driving()) {
         send(opening_ + R"(,"wait":false)");
         driving_connection_ = daemon_.get()->opened_at;
@@ -147,7 +148,7 @@ bool RecordWriter::write(const Hosts& hosts, bool waits_for_disk) try {
 }
 
 void RecordWriter::release() {
-    if (!opening_.empty() && daemon_.fd() >= 0) send(R"("on":false)");
+    if (!opening_.empty() && daemon_.is_connected()) send(R"("on":false)");
     opening_.clear();
 }
 

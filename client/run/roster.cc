@@ -14,7 +14,7 @@
 namespace hearsay::client::runs {
 namespace {
 
-constexpr Span kFreshFor{20};         // one turn of a run
+constexpr Span kFreshFor{20};  // one turn of a run
 // For a service's value without the optional key `notice`: a check's default interval and timeout.
 constexpr Span kDefaultNotice{8000};
 
@@ -57,10 +57,9 @@ Selection Roster::recipients(const std::vector<std::string>& words) {
     if (words.empty())
         throw Error(HEARSAY_BAD_ARGUMENT, "a sealed run needs its recipients in `to`", "");
     hearsay_client* const handle = daemon_.get();
-    const auto member = recipients_member(handle, pointers_to(words).data(), words.size());
     const hearsay_code code =
-        member ? handle->ask(operation_member<api::Recipients>() + "," + *member)
-               : HEARSAY_BAD_ARGUMENT;
+        handle->ask(operation_member<api::Recipients>() +
+                    address_members(pointers_to(words).data(), words.size(), Secrecy::sealed));
     if (code != HEARSAY_OK) throw_failure(*handle, code);
     const auto reply = read_reply<api::Recipients>(handle->reply);
     Selection selection{{}, reply.warnings, {}, reply.mistake};
@@ -95,7 +94,7 @@ void Roster::read_members() {
 
 Roster::Member Roster::member_now(const std::string& id) {
     try {
-        if (daemon_.fd() >= 0 && Clock::now() - members_read_at_ > kFreshFor) read_members();
+        if (daemon_.is_connected() && Clock::now() - members_read_at_ > kFreshFor) read_members();
     } catch (const Error&) {
         daemon_missed_at_ = Clock::now();
     }
@@ -109,14 +108,14 @@ Roster::Member Roster::member_now(const std::string& id) {
 
 void Roster::watch_daemon() {
     const Clock::time_point before = std::exchange(connected_at_, daemon_.get()->opened_at);
-    if (daemon_.fd() < 0 || (before != Clock::time_point() && before != connected_at_))
+    if (!daemon_.is_connected() || (before != Clock::time_point() && before != connected_at_))
         daemon_missed_at_ = Clock::now();
 }
 
 ServiceHealth Roster::health_of(const std::string& id, const std::string& service) {
     const std::string key = std::string(api::kServicePrefix) + service;
     try {
-        if (daemon_.fd() < 0) return {"this host's hearsayd is not running", ""};
+        if (!daemon_.is_connected()) return {"this host's hearsayd is not running", ""};
         if (Clock::now() - values_read_at_ > kFreshFor) {
             values_ =
                 ask_for<api::Values>(daemon_, R"("keys":)" + json_list_of({key, api::kCheckerKey}));

@@ -77,6 +77,20 @@ class AskingExamples(Case):
         values = self.alpha.call("get", keys=["load/*"])["values"]
         self.assertEqual([value["value"] for value in values], ["yes"])
 
+    @unittest.skipUnless(shutil.which("g++") and shutil.which("pkg-config"), "no compiler for programs")
+    def test_a_cpp_service_calls_another(self):
+        surroundings = install(self.folder, "client", "packaging")
+        self.write("A service in C++", "cpp", "listen.cc", "docs/use/C.md")
+        line, = [line for line in printed("docs/use/C.md", "C and C++", "sh").splitlines()
+                 if line.startswith("g++ ")]
+        subprocess.run(line, shell=True, cwd=self.folder, env=surroundings, check=True)
+        self.begin(f"{self.folder}/listen", **{name: value for name, value in surroundings.items()
+                                               if name not in self.environment}, **sanitizer_runtime.preload())
+        self.begin(*self.alpha.command_line("answer", "stock", "--exec", "printenv", "HEARSAY_HEADER_COUNT"))
+        words = ("ask", "--one", "--wait-for-responder", "--raw", "--header", "count=7", "offer")
+        self.assertEqual(self.alpha.command(*words, "cake").stdout, "7\n left")
+        self.assertIn("INVALID_ARGUMENT: name an article", self.alpha.command(*words).stderr)
+
 
 if __name__ == "__main__":
     unittest.main(verbosity=2)

@@ -77,7 +77,7 @@ std::string KeptReports::problem() const {
 // True: it is done with.
 bool KeptReports::advance(Pending& pending) {
     Job& job = pending.job;
-    if (client_.fd() < 0 || Clock::now() < pending.try_at) return false;
+    if (!client_.is_connected() || Clock::now() < pending.try_at) return false;
     bool is_done = false;
     try {
         if (pending.is_published) {

@@ -206,7 +206,7 @@ void Orders::reply(const std::string& question, RunReport report) {
                             report.cause.starts_with("shut") && system_.is_powering_off();
     }
     const std::string text = report.text();
-    if (client_.fd() >= 0)
+    if (client_.is_connected())
         hearsay_reply(client_.get(), question.c_str(), text.data(), text.size(), 0);
 }
 
@@ -218,7 +218,7 @@ bool Orders::is_new(const Event& message) const {
 
 bool Orders::recall(const Event& message) try {
     if (!message.is_kept() || !is_new(message)) return true;
-    if (client_.fd() < 0) return false;
+    if (!client_.is_connected()) return false;
     const KeptReports::Traces traces = kept_reports_.traces_of(message);
     if (traces.report) {
         os::log_info("run " + message.id + " does not start: this host has reported on it before");

@@ -130,6 +130,67 @@ static hearsay_code abandon(hearsay_client* client, const char* topic) {
     return code;
 }
 
+static void call(hearsay_client* client, const char* topic, const char* timeout_ms) {
+    const hearsay_call_options options = {
+        .size = sizeof options, .flags = strtok(NULL, " \n") ? HEARSAY_ASK_WAIT_FOR_RESPONDER : 0};
+    hearsay_result* const result =
+        hearsay_call(client, topic, "", 0, (int)strtol(timeout_ms, NULL, 10), &options);
+    const int has_answer = result->code == HEARSAY_OK || strcmp(result->error_code, "error") == 0;
+    const char* why = "-";
+    const char* leak = "";
+    for (size_t i = 0; i < result->header_count; ++i) {
+        if (strcmp(result->headers[i].name, "why") == 0) why = result->headers[i].value;
+        if (strcmp(result->headers[i].name, "grpc-status") == 0) leak = " leaked";
+    }
+    printf("%d %s %s%s\n", result->status_code,
+           has_answer && result->payload_size > 0 ? result->payload : "-", why, leak);
+    hearsay_free_result(result);
+}
+
+static void insist(hearsay_client* client, const char* topic) {
+    const hearsay_call_options options = {.size = sizeof options,
+                                          .flags = HEARSAY_ASK_WAIT_FOR_RESPONDER};
+    for (int is_over = 0; !is_over;) {
+        hearsay_result* const result = hearsay_call(client, topic, "", 0, 60000, &options);
+        is_over = result->code != HEARSAY_OK || strcmp(result->payload, "stop") == 0;
+        if (is_over) puts(result->code == HEARSAY_OK ? "ok" : result->payload);
+        hearsay_free_result(result);
+    }
+}
+
+static void fail_as_told(hearsay_client* client, const char* question, long status) {
+    const char* const header = "why=told";
+    hearsay_set_headers(client, &header, 1);
+    if (status == 0)
+        hearsay_reply(client, question, "as told", 7, 1);
+    else
+        hearsay_reply_with_status(client, question, "as told", 7, (hearsay_status)status);
+}
+
+static void name_caller(hearsay_client* client, const char* question) {
+    char text[LINE_SIZE];
+    int size = sprintf(text, "%.64s%s", hearsay_user(client), hearsay_role(client, 0) ? "" : " -");
+    for (size_t i = 0; hearsay_role(client, i) != NULL; ++i)
+        size += sprintf(text + size, "%c%.64s", i == 0 ? ' ' : ',', hearsay_role(client, i));
+    hearsay_reply(client, question, text, (size_t)size, 0);
+}
+
+static int has_called(hearsay_client* client, const char* topic) {
+    hearsay_result* const result = hearsay_call(client, topic, "", 0, 60000, NULL);
+    const int is_ok = result->code == HEARSAY_OK;
+    if (!is_ok) fprintf(stderr, "%s: %s\n", topic, result->payload);
+    hearsay_free_result(result);
+    return is_ok;
+}
+
+static void nest(hearsay_client* client, const char* question) {
+    const int is_done = has_called(client, "gate") && has_called(client, "backend") &&
+                        hearsay_publish(client, "t/nested", "", 0, NULL, NULL) == HEARSAY_OK &&
+                        hearsay_enqueue(client, "q", NULL, "", 0, NULL, NULL) == HEARSAY_OK;
+    const char* const text = is_done ? "done" : hearsay_error_text(client);
+    hearsay_reply(client, question, text, strlen(text), !is_done);
+}
+
 /* The responder is an event loop in one thread. A handler waits for a time, for its cancellation,
  * or for the answer to a request of its own. */
 typedef struct {
@@ -162,6 +223,15 @@ static void begin_handler(hearsay_client* client, const hearsay_item* item) {
         handler->wake_ms = now_ms();
     } else if (strncmp(text, "ask ", 4) == 0) {
         hearsay_ask_one(client, NULL, 0, text + 4, "", 0, 0, 0, handler->asked);
+    } else if (strncmp(text, "relay ", 6) == 0) {
+        hearsay_ask_one(client, NULL, 0, text + 6, "", 0, hearsay_time_left(client, item->id), 0,
+                        handler->asked);
+    } else if (strncmp(text, "fail ", 5) == 0) {
+        fail_as_told(client, item->id, strtol(text + 5, NULL, 10));
+        --handler_count;
+    } else if (strcmp(text, "who") == 0 || strcmp(text, "nest") == 0) {
+        (text[0] == 'w' ? name_caller : nest)(client, item->id);
+        --handler_count;
     } else if (strcmp(text, "deadline") == 0) {
         snprintf(text, sizeof text, "%.2f", hearsay_time_left(client, item->id) / 1000.0);
         hearsay_reply(client, item->id, text, strlen(text), 0);
@@ -175,7 +245,8 @@ static void end_handlers(hearsay_client* client, const hearsay_item* answer) {
         const Handler* const handler = &handlers[i];
         if (handler->asked[0] != '\0') {
             if (answer == NULL || strcmp(answer->id, handler->asked) != 0) continue;
-            hearsay_reply(client, handler->question, answer->payload, answer->payload_size, 0);
+            hearsay_reply(client, handler->question, answer->payload, answer->payload_size,
+                          strcmp(answer->event, "ok") != 0);
         } else {
             if (handler->wake_ms != 0 ? now_ms() < handler->wake_ms
                                       : hearsay_time_left(client, handler->question) > 0)
@@ -422,6 +493,10 @@ int main(void) {
             report(reader, hearsay_leave_group(reader));
         } else if (strcmp(verb, "request") == 0) {
             request(client, topic, word);
+        } else if (strcmp(verb, "call") == 0) {
+            call(client, topic, word);
+        } else if (strcmp(verb, "insist") == 0) {
+            insist(client, topic);
         } else if (strcmp(verb, "send") == 0) {
             report(client, send_requests(client, topic, word, strtok(NULL, " \n")));
         } else if (strcmp(verb, "collect") == 0) {

@@ -147,25 +147,30 @@ TEST_CASE("an interrupt from before ends the next wait, once, and another thread
     other.join();
 }
 
-TEST_CASE("a call that finds another one under way says so and leaves it alone") {
+TEST_CASE("a thread that waits for an item lets other calls in, but no second such wait") {
     FakeDaemon daemon([](FakeConnection& connection) {
-        std::string line;
-        while (!(line = connection.line()).empty()) connection.answer(line, R"("ok":true)");
+        connection.answer(connection.line(), R"("ok":true)");
+        const std::string second = connection.line();
+        connection.send(message("a/0"));  // the other thread's call is the one that reads it
+        connection.answer(second, R"("ok":true)");
+        connection.line();
     });
     const Handle client(daemon.path());
+    client.subscribe();
+    std::string id;
     std::thread listener([&] {
         hearsay_item item{};
-        hearsay_code code = HEARSAY_BAD_ARGUMENT;
-        while (code == HEARSAY_BAD_ARGUMENT) code = hearsay_next(client.handle, &item, -1);
-        CHECK(code == HEARSAY_TIMEOUT);
+        if (hearsay_next(client.handle, &item, -1) == HEARSAY_OK) id = item.id;
     });
-    hearsay_code code = HEARSAY_OK;
-    while ((code = hearsay_unsubscribe(client.handle, nullptr, 0)) == HEARSAY_OK)
+    hearsay_item item{};
+    while (hearsay_next(client.handle, &item, 0) == HEARSAY_TIMEOUT)
         std::this_thread::sleep_for(std::chrono::milliseconds(1));  // the listener's turn
-    CHECK(code == HEARSAY_BAD_ARGUMENT);
-    CHECK_THAT(hearsay_error_text(client.handle), Catch::Contains("another call"));
-    hearsay_interrupt(client.handle);
+    hearsay_lock(client.handle);
+    CHECK_THAT(hearsay_error_text(client.handle), Catch::Contains("another thread"));
+    CHECK(hearsay_request(client.handle, R"({"op":"ping"})", nullptr) == HEARSAY_OK);
+    hearsay_unlock(client.handle);
     listener.join();
+    CHECK(id == "a/0");
 }
 
 TEST_CASE("the child of a fork connects anew, listens on and keeps the number of the descriptor") {
