@@ -3,6 +3,7 @@
 #include <optional>
 #include <set>
 #include <sstream>
+#include <thread>
 
 #include "api/json/reader.h"
 #include "api/names.h"
@@ -12,6 +13,7 @@
 #include "cli/shared/visit.h"
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
+#include "client/reconnect.h"
 #include "config/text/hint.h"
 #include "os/process/hangup.h"
 
@@ -26,7 +28,9 @@ struct AskOptions {
     std::string timeout = "10s";
     bool is_for_one = false;
     bool may_retry = false;
+    bool waits_for_responder = false;
     bool is_sealed = false;
+    bool is_raw = false;
     bool is_json = false;
     bool is_dry_run = false;
 };
@@ -37,6 +41,11 @@ std::uint32_t patience_ms(const AskOptions& options) {
         throw CLI::ValidationError("--timeout",
                                    printable(options.timeout) + " is out of range; 100ms to 1h");
     return static_cast<std::uint32_t>(timeout.count());
+}
+
+// Whether a request that has certainly not been started is to be sent again, after a pause.
+bool may_ask_again(const AskOptions& options, const Deadline& deadline) {
+    return options.waits_for_responder && poll_ms(deadline) > Reconnect::kPauseMs;
 }
 
 std::string host_of(const hearsay_item& item) {
@@ -85,23 +94,30 @@ Json object_of(const hearsay_item& item) {
     return object;
 }
 
-void show_answer(const hearsay_item& item, bool is_retryable, const Globals& globals,
+void show_answer(const hearsay_item& item, const Client& client, const Globals& globals,
                  const AskOptions& options, Others& others) {
     const std::string status = item.event;
     const std::string host = host_of(item);
     if (options.is_json) {
         Json answer = object_of(item);
-        answer["retryable"] = is_retryable;
+        answer["retryable"] = client.is_retryable();
+        if (status != "ok") answer["status_code"] = static_cast<int>(client.status_code());
+        // Unlike the line, the library's headers lack the one that carries the status code.
+        if (answer.contains("headers")) answer["headers"] = Json::parse(client.headers());
         add_payload(answer, said_in(item));
         print_json_line(answer);
+    } else if (status == "ok" && options.is_raw) {
+        std::fwrite(item.payload, 1, item.payload_size, stdout);
     } else if (status == "ok") {
         const std::string head = globals.paint(Color::bold, printable(host)) + ":";
         std::fputs(lines_behind(head, said_in(item)).c_str(), stdout);
     } else if (status == "error") {
         std::fflush(stdout);
-        std::fputs(
-            lines_behind("hearsay: " + printable(host) + " says error:", said_in(item)).c_str(),
-            stderr);
+        std::string head = "hearsay: " + printable(host) + " says error";
+        if (const StatusCode code = client.status_code();
+            code != StatusCode::unknown && !client.is_retryable())
+            head += std::string(" ") + status_name(code);
+        std::fputs(lines_behind(head + ":", said_in(item)).c_str(), stderr);
     }
     if (status == "error") others.failed.push_back(host);
     if (status == "silent") others.silent.push_back(host);
@@ -117,9 +133,12 @@ void wait_for_answer(Client& client) try { wait_for_daemon(client, -1); } catch 
     if (!os::has_detached()) throw;  // else the output that has gone is no longer needed
 }
 
-// Until all are accounted for. Returns the keys of the hosts that have answered well.
-std::set<std::string> collect(Visit& visit, const Globals& globals, const AskOptions& options,
-                              std::size_t host_count, Others& others) {
+// Until all are accounted for. Returns the keys of the hosts that have answered well, or
+// nullopt if the request is to be sent again.
+std::optional<std::set<std::string>> collect(Visit& visit, const Globals& globals,
+                                             const AskOptions& options, const Deadline& deadline,
+                                             Others& others) {
+    const std::size_t host_count = visit.client().reached();
     std::set<std::string> answered;
     while (true) {
         const auto item = visit.use([&](Client& client) {
@@ -131,8 +150,10 @@ std::set<std::string> collect(Visit& visit, const Globals& globals, const AskOpt
         });
         if (!item) continue;
         if (item->kind == HEARSAY_ANSWER) {
+            if (visit.client().is_retryable() && may_ask_again(options, deadline))
+                return std::nullopt;
             if (std::string_view(item->event) == "ok") answered.insert(item->publisher);
-            show_answer(*item, visit.client().is_retryable(), globals, options, others);
+            show_answer(*item, visit.client(), globals, options, others);
         }
         if (item->kind != HEARSAY_ASKED) continue;
         ListScanner left(json_member(item->line, "left"));
@@ -155,19 +176,26 @@ Stop nobody_answers(const std::string& topic) {
                               shell_word(topic) + " --exec COMMAND"};
 }
 
-void ask(const Globals& globals, const AskOptions& options) {
-    const std::uint32_t timeout_ms = patience_ms(options);
-    check_recipients(options.is_sealed, options.to);
-    refuse_host_as_operand(globals, options.topic, options.question, options.to);
-    if (options.is_dry_run) {
-        Visit visit(globals);
-        return print_selection(
-            visit, options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
-            options.is_json);
-    }
-    const std::string question = typed_payload(options.question);
+// Returns nullopt if the request is to be sent again.
+std::optional<Visit> reach_daemon(const Globals& globals, const AskOptions& options,
+                                  const Deadline& deadline) try {
+    std::optional<Visit> visit(std::in_place, globals);
+    // A daemon that stops may close a new connection unread, which would leave the request in
+    // doubt.
+    if (options.waits_for_responder) visit->ask("ping");
+    return visit;
+} catch (const Stop&) {
+    if (!may_ask_again(options, deadline)) throw;
+    return std::nullopt;
+}
+
+// Returns false if the request is to be sent again.
+bool ask_once(Visit& visit, const Globals& globals, const AskOptions& options,
+              const std::string& question, const Deadline& deadline) {
+    const std::uint32_t timeout_ms =
+        options.waits_for_responder ? static_cast<std::uint32_t>(std::max(poll_ms(deadline), 1))
+                                    : patience_ms(options);
     const std::string& topic = options.topic;
-    Visit visit(globals);
     set_headers(visit, options.headers);
     Client& client = visit.client();
     // A run or a transfer goes on when its asker is gone.
@@ -179,33 +207,56 @@ void ask(const Globals& globals, const AskOptions& options) {
         if (options.is_for_one)
             client.ask_one(topic, question, HostSelection::or_all(options.to), timeout_ms,
                            (options.may_retry ? HEARSAY_ASK_RETRY : 0) |
-                               (options.is_sealed ? HEARSAY_ASK_SEALED : 0));
+                               (options.is_sealed ? HEARSAY_ASK_SEALED : 0) |
+                               (options.waits_for_responder ? HEARSAY_ASK_WAIT_FOR_RESPONDER : 0));
         else if (options.is_sealed)
             client.ask_sealed(topic, question, options.to, timeout_ms);
         else
             client.ask(topic, question, HostSelection::or_all(options.to), timeout_ms);
     } catch (const Error& error) {
+        if (error.is_retryable() && may_ask_again(options, deadline)) return false;
         // With a selection the daemon's words say more.
         if (error.name() == "no_responders" && options.to.empty()) throw nobody_answers(topic);
         throw visit.stop_for(error);
     }
     const std::size_t host_count = client.reached();
     Others others;
-    const std::set<std::string> answered = collect(visit, globals, options, host_count, others);
+    const auto answered = collect(visit, globals, options, deadline, others);
+    if (!answered) return false;
     if (!others.away.empty())
         tell_hosts("offline, so not asked:", all_of(others.away) + "; to remove a retired host: " +
                                                  config::hint::sudo() + "hearsay forget HOST");
     tell_hosts("failed or left before replying:", all_of(others.gone));
     tell_hosts(("silent for " + options.timeout + ":").c_str(), all_of(others.silent));
     const bool is_complete = others.failed.empty() && others.silent.empty() && others.gone.empty();
-    if (answered.empty() && is_complete) {
+    if (answered->empty() && is_complete) {
         if (host_count == 0) throw Stop{kExitRefused, "no live host matches " + all_of(options.to)};
         throw nobody_answers(topic);
     }
     tell_hosts(("nobody answers " + printable(topic) + " on").c_str(), some_of(others.without));
     if (!is_complete || others.has_failed_away) throw Stop{kExitRefused, ""};
     if (!options.is_for_one && !(others.without.empty() && others.away.empty()))
-        require_named_hosts(visit, options.to, answered);
+        require_named_hosts(visit, options.to, *answered);
+    return true;
+}
+
+void ask(const Globals& globals, const AskOptions& options) {
+    const auto timeout_ms = static_cast<int>(patience_ms(options));
+    check_recipients(options.is_sealed, options.to);
+    refuse_host_as_operand(globals, options.topic, options.question, options.to);
+    if (options.is_dry_run) {
+        Visit visit(globals);
+        return print_selection(
+            visit, options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
+            options.is_json);
+    }
+    const std::string question = typed_payload(options.question);
+    const Deadline deadline = deadline_in(timeout_ms);
+    while (true) {
+        auto visit = reach_daemon(globals, options, deadline);
+        if (visit && ask_once(*visit, globals, options, question, deadline)) return;
+        std::this_thread::sleep_for(std::chrono::milliseconds(Reconnect::kPauseMs));
+    }
 }
 
 }  // namespace
@@ -226,9 +277,17 @@ void add_ask(CLI::App& app, Globals& globals) {
                   "Try another responder even if the first may have started, so the request may "
                   "run twice")
         ->needs(one);
+    verb.add_flag("--wait-for-responder", options->waits_for_responder,
+                  "Wait within the timeout for a responder, and for this host's daemon, instead of "
+                  "failing at once")
+        ->needs(one);
     add_header_option(verb, options->headers);
     add_duration(verb, "--timeout", options->timeout, "Wait this long for replies (default: 10s)");
-    add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
+    CLI::Option* const json =
+        add_json_flag(verb, options->is_json)->description("Print one JSON object per line");
+    verb.add_flag("--raw", options->is_raw,
+                  "Print only the bytes of each reply, without the host's name or a newline")
+        ->excludes(json);
     on_run(verb, options, [&globals](const AskOptions& chosen) { ask(globals, chosen); });
 }
 

@@ -52,6 +52,10 @@ os::Job job_for_message(const hearsay_item& item) {
     job.environment.emplace_back("HEARSAY_OUT_OF_ORDER",
                                  flag_at(item.line, "out_of_order") ? "1" : "0");
     job.environment.emplace_back("HEARSAY_USER", config::printable(text_at(item.line, "user")));
+    std::string roles;
+    for (const std::string& role : texts_at(item.line, "roles"))
+        roles += (roles.empty() ? "" : " ") + config::printable(role);
+    job.environment.emplace_back("HEARSAY_ROLES", roles);
     job.environment.emplace_back("HEARSAY_GROUP", text_at(item.line, "group"));
     const std::string queue = text_at(item.line, "queue");
     job.environment.emplace_back("HEARSAY_QUEUE", queue);

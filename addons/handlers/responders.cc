@@ -88,7 +88,7 @@ void Responders::update_limit(Responder& responder, const std::list<Rule>& rules
             wants_question(rule))
             ++places;
     const auto limit = static_cast<std::uint32_t>(std::clamp<std::size_t>(places, 1, kPlacesMax));
-    if (responder.client.fd() < 0 || responder.limit == limit) return;
+    if (!responder.client.is_connected() || responder.limit == limit) return;
     responder.limit = kUnknownLimit;
     responder.client.answer_limited({responder.topics.begin(), responder.topics.end()}, limit);
     responder.limit = limit;
@@ -96,8 +96,9 @@ void Responders::update_limit(Responder& responder, const std::list<Rule>& rules
 
 bool Responders::read(Responder& responder) {
     const std::size_t dropped = std::erase_if(responder.open, [&](const auto& question) {
-        if (question.second.expired() && responder.client.fd() >= 0)
-            responder.client.reply(question.first, "it was not started in time", true);
+        if (question.second.expired() && responder.client.is_connected())
+            responder.client.reply(question.first, "it was not started in time",
+                                   client::StatusCode::deadline_exceeded);
         return question.second.expired();
     });
     const auto item = responder.client.next(0);

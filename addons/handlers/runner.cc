@@ -267,13 +267,14 @@ void Runner::allow(const Undecided::Entry& entry, Rule& rule) {
     Event& event = *entry.event;
     if (is_run_question(event)) {
         // Who asks tries again for a moment.
-        return rule.is_held ? answer(event, "its file is gone or unsafe", true)
-                            : orders_.answer(event, rule, authorizer_.cached().network());
+        return rule.is_held
+                   ? answer(event, "its file is gone or unsafe", client::StatusCode::unknown)
+                   : orders_.answer(event, rule, authorizer_.cached().network());
     }
     has_news_ = true;
     const bool is_first_offer = entry.rule != nullptr && !entry.was_queued;
     if ((!is_first_offer || is_ready_to_run(rule, event)) && wait_in(rule, entry.event)) return;
-    if (event.is_question) return answer(event, "busy", true);
+    if (event.is_question) return answer(event, "busy", client::StatusCode::unavailable);
     entry.rule == nullptr ? finish_order(event) : finish(event, &rule);
 }
 
@@ -295,7 +296,8 @@ bool Runner::deny(const Undecided::Entry& entry, const Choice& choice) {
                                (choice.rule != nullptr && why == distrust());
         answer(event,
                "no handler of this host answers " + event.label + (has_cause ? ": " + why : ""),
-               true);
+               choice.verdict.is_denied() ? client::StatusCode::permission_denied
+                                          : client::StatusCode::unavailable);
     } else {
         journal_.refuse(event.id, entry.rule->handler.name, unix_ms(),
                         event.is_kept() ? event.remembered_ms() : event.lifetime_ms);
@@ -327,20 +329,20 @@ void Runner::give_up(const Undecided::Entry& entry) {
 }
 
 // One that prints without end has failed before it has ended.
-void Runner::answer(Run& run, const std::string& failure) {
+void Runner::answer(Run& run, const std::string& failure, client::StatusCode status) {
     if (std::exchange(run.is_answered, true)) return;
     const std::string& said = run.output.answer();
     if (run.output.is_too_long())
-        answer(*run.event, "the answer has more than 1 MiB", true);
+        answer(*run.event, "the answer has more than 1 MiB", client::StatusCode::unknown);
     else
-        answer(*run.event, said.empty() ? failure : said, !failure.empty());
+        answer(*run.event, said.empty() ? failure : said, status);
 }
 
-void Runner::answer(const Event& event, const std::string& text, bool has_failed) {
+void Runner::answer(const Event& event, const std::string& text, client::StatusCode status) {
     client::Client* const asked_on =
         is_run_question(event) ? &client_ : responders_.take_for_reply(event.id);
     try {
-        if (asked_on != nullptr) asked_on->reply(event.id, text, has_failed);
+        if (asked_on != nullptr) asked_on->reply(event.id, text, status);
     } catch (const client::Error& error) {  // the daemon has ended, and forgotten the question
         os::log_warning("no answer to " + config::printable(event.topic) + " of " +
                         config::printable(event.label) + ": " + error.what());
@@ -415,7 +417,7 @@ bool Runner::drop_stale(Rule& rule) {
         const std::shared_ptr<Event> event = rule.waiting.front();
         // A file's notice is no kept message, and a job is its group's concern.
         if (event->is_kept() && event->file.empty() && event->held_by == nullptr) {
-            if (client_.fd() < 0) return false;
+            if (!client_.is_connected()) return false;
             try {
                 const std::string members = R"("message":)" + json_of(event->id);
                 if (!client::ask_for<api::Kept>(client_, members).messages.empty()) break;
@@ -538,7 +540,7 @@ void Runner::start(Rule& rule) {
     os::Job job = job_for(rule.handler, *event);
     job.on_output = [this, run](std::string_view text) {
         run->output.take(text);
-        if (run->output.is_too_long()) answer(*run, "");
+        if (run->output.is_too_long()) answer(*run, "", client::StatusCode::unknown);
         return true;
     };
     // Standard error is for this host's operator, and may quote a password. It is no part of a
@@ -593,7 +595,7 @@ void Runner::end(Run& run, const os::JobEnd& how) {
                         config::printable(run.event->label));
     }
     if (!run.event->is_question) return finish(*run.event, &rule);
-    answer(run, failure);
+    answer(run, failure, platform::status_of(how));
 }
 
 // One handler less.

@@ -122,8 +122,8 @@ private:
     bool is_next_allowed(Rule& rule, const AccessView& view);
     void judge_anew(Rule& rule, const std::string& publisher);
     void set_unavailable(Rule& rule, const std::string& why);
-    void answer(Run& run, const std::string& failure);
-    void answer(const Event& event, const std::string& text, bool has_failed);
+    void answer(Run& run, const std::string& failure, client::StatusCode status);
+    void answer(const Event& event, const std::string& text, client::StatusCode status);
     bool is_ready_to_run(Rule& rule, Event& event);
     bool wait_in(Rule& rule, const std::shared_ptr<Event>& event);
     // Null: nothing waits.

@@ -17,11 +17,15 @@ namespace {
 constexpr int kDrainCallTimeoutMs = 2000;
 
 void send_reply(Client& client, const std::string& question, const std::string& text,
-                bool has_failed) {
+                StatusCode status) {
     try {
-        if (!client.reply(question, text, has_failed) && !has_failed)
+        if (!client.reply(question, text, status) && status == StatusCode::ok)
             std::fprintf(stderr, "hearsay: the answer to %s came too late\n", question.c_str());
     } catch (const Error& error) {
+        // The status is a header too, and --header may have left no room for it.
+        if (error.name() == "bad_headers" && status != StatusCode::ok &&
+            status != StatusCode::unknown)
+            return send_reply(client, question, text, StatusCode::unknown);
         std::fprintf(stderr, "hearsay: the answer to %s could not be sent: %s\n", question.c_str(),
                      error.what());
     }
@@ -43,9 +47,11 @@ os::Job job_that_replies(Client& client, const hearsay_item& question, const std
     };
     job.on_end = [=, &client, id = std::string(question.id)](const os::JobEnd& end) {
         if (output->size() > kPayloadSizeMax)
-            return send_reply(client, id, "the answer is larger than 1048576 bytes (1 MiB)", true);
-        if (end.failure.empty()) return send_reply(client, id, *output, false);
-        send_reply(client, id, output->empty() ? command + " " + end.failure : *output, true);
+            return send_reply(client, id, "the answer is larger than 1048576 bytes (1 MiB)",
+                              StatusCode::unknown);
+        const bool needs_text = output->empty() && !end.failure.empty();
+        send_reply(client, id, needs_text ? command + " " + end.failure : *output,
+                   platform::status_of(end));
     };
     return job;
 }
@@ -65,7 +71,7 @@ bool serve_next(Visit& visit, ExecPool& pool, const std::string& command, int mo
              platform::bounded_wait(client, earlier(most_ms, pool.wait_ms())));
     } else if (item->kind == HEARSAY_QUESTION) {
         if (!pool.add(job_that_replies(client, *item, command)))
-            send_reply(client, item->id, "busy", true);
+            send_reply(client, item->id, "busy", StatusCode::unavailable);
     } else if (std::string_view(item->event) == "cancelled") {
         pool.cancel(item->id);
     }
@@ -89,7 +95,7 @@ void drain_questions(Visit& visit, ExecPool& pool, const std::string& command,
     try {
         while (wait_ms(end) > 0 && serve_next(visit, pool, command, wait_ms(end), true)) continue;
     } catch (const Stop&) {
-        if (client.fd() >= 0) throw;
+        if (client.is_connected()) throw;
     }
 }
 
