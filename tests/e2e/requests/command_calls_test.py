@@ -111,7 +111,7 @@ class Calls(HandlersCase):
         eventually(lambda: all(gate.with_suffix(f".{topic}").exists() for topic in topics), "both commands")
         (stopping := threading.Thread(target=a.stop)).start()
         self.addCleanup(stopping.join)
-        eventually(lambda: a.command("publish", "probe", "x").returncode != 0, "the daemon to stop")
+        eventually(lambda: a.call("status").get("stopping"), "the daemon to stop")
         gate.touch()
         self.assertEqual([asker.communicate(timeout=PATIENCE) for asker in askers], [("done\n", "")] * 2)
         stopping.join()
