@@ -1,21 +1,19 @@
 #pragma once
 
+#include <span>
+
 #include "api/queues.h"
 
 // What the daemons say about a durable queue in their values (PROTOCOL.md, "Durable queues").
 namespace hearsay::api {
 
 // Every host keeps it on disk. Two copies merge in any order: daemon/messaging/queues/record.h.
-struct QueueRecord {
+struct QueueRecord : QueueSettings, QueueSettingVersions {
     // Both are Unix milliseconds, but serve only as an order. `deleted` is the `created` of the
     // last queue of this name that was deleted.
     std::uint64_t created = 0;
     std::uint64_t deleted = 0;
     Entries<std::uint64_t> topics = {};  // each pattern, and since when its messages are jobs
-
-    std::uint64_t limits_version = 0;
-    std::uint64_t max_jobs = 10'000'000;
-    std::uint64_t max_bytes = std::uint64_t{10} << 30;
 
     std::uint64_t choice = 0;  // rises when an operator names the holders, or stops doing so
     std::uint64_t term = 0;    // rises with every change of the holders
@@ -29,31 +27,33 @@ struct QueueRecord {
     std::uint64_t topics_version = 0;  // 0: they were never set, so a merge unites them
     // Patterns that were removed. A publisher may have accepted jobs before it heard of that.
     Texts former_topics = {};
-    std::uint64_t attempts_version = 0;
-    std::uint64_t attempts = 0;  // 0: each worker has its own limit
-    std::uint64_t expiry_version = 0;
-    Duration expires{};         // 0: never
     std::uint64_t expired = 0;  // equal to `deleted` if no operator has asked for that deletion
     std::uint64_t pauses = 0;   // counts pauses and resumptions
     std::uint64_t cancelled = 0;
 
-    std::uint64_t running_version = 0;
-    std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
-    std::uint64_t rate_version = 0;
-    JobRate max_rate{};
-    bool is_keyed = false;  // it never ends
+    // Returns the record of a queue that has been deleted.
+    static QueueRecord deletion_of(std::uint64_t created) {
+        QueueRecord record;
+        record.created = record.deleted = created;
+        return record;
+    }
 
     bool exists() const { return created > deleted; }
     bool is_paused() const { return pauses % 2 == 1; }
     bool operator==(const QueueRecord&) const = default;
 
     static void fields(auto& field, auto& self) {
+        // The settings stand in three places, so that a record has the same text in every release.
+        const auto settings = [&](std::size_t first, std::size_t count) {
+            for (const QueueSetting& setting : std::span(kQueueSettings).subspan(first, count)) {
+                if (setting.version_key) field.sparse(setting.version_key, self.*setting.version);
+                setting_field(field, self, setting);
+            }
+        };
         field.required("created", self.created);
         field.sparse("deleted", self.deleted);
         field.sparse("topics", self.topics);
-        field.sparse("limits", self.limits_version);
-        field.required("max_jobs", self.max_jobs);
-        field.required("max_bytes", self.max_bytes);
+        settings(0, 2);
         field.sparse("choice", self.choice);
         field.sparse("term", self.term);
         field.sparse("named", self.is_named);
@@ -61,18 +61,11 @@ struct QueueRecord {
         field.sparse("stranded", self.stranded);
         field.sparse("set", self.topics_version);
         field.sparse("former", self.former_topics);
-        field.sparse("retries", self.attempts_version);
-        field.sparse("attempts", self.attempts);
-        field.sparse("expiry", self.expiry_version);
-        field.sparse("expires", self.expires);
+        settings(2, 2);
         field.sparse("expired", self.expired);
         field.sparse("pauses", self.pauses);
         field.sparse("cancelled", self.cancelled);
-        field.sparse("runs", self.running_version);
-        field.sparse("max_running", self.max_running);
-        field.sparse("rates", self.rate_version);
-        field.sparse("max_rate", self.max_rate);
-        field.sparse("keyed", self.is_keyed);
+        settings(4, std::dynamic_extent);
     }
 };
 

@@ -1,7 +1,7 @@
 #pragma once
 
 #include "api/groups.h"
-#include "api/job_rate.h"
+#include "api/queue_settings.h"
 
 // The replies of the operations on durable queues (docs/use/QUEUES.md).
 namespace hearsay::api {
@@ -98,11 +98,9 @@ struct QueueCounts {
     }
 };
 
-struct Queue {
+struct Queue : QueueSettings {
     std::string name;
     Texts topics;
-    std::uint64_t max_jobs = 0;
-    std::uint64_t max_bytes = 0;
     bool is_full = false;  // publishers are refused
     std::uint64_t workers = 0;
     std::vector<GroupHost> hosts;  // the living ones that have workers
@@ -122,16 +120,11 @@ struct Queue {
     std::uint64_t copies = 0;
     std::uint64_t copies_wanted = 0;
     bool is_paused = false;
-    bool is_keyed = false;
-    bool is_copy_slow = false;   // a publisher here waits for it; only Status::waiting tells that
-    std::uint64_t attempts = 0;  // 0: each worker has its own limit
-    Duration expires{};          // 0: never
+    bool is_copy_slow = false;  // a publisher here waits for it; only Status::waiting tells that
     // Why the workers of this host leave the backlog alone for now.
     std::string withheld_here = {};
     // Jobs that were done on any host since this daemon started. Unlike `counts`, it never falls.
     std::uint64_t done_total = 0;
-    std::uint64_t max_running = 0;  // 0: any number of jobs may run at once
-    JobRate max_rate{};
     // The jobs that this host's retries, cancellations and purges have changed, while any goes on.
     std::optional<std::uint64_t> changed_so_far = {};
     std::string json = {};
@@ -139,8 +132,7 @@ struct Queue {
     static void fields(auto& field, auto& self) {
         field.required("name", self.name);
         field.required("topics", self.topics);
-        field.required("max_jobs", self.max_jobs);
-        field.required("max_bytes", self.max_bytes);
+        for (const QueueSetting& setting : kQueueSettings) setting_field(field, self, setting);
         field.required("full", self.is_full);
         field.required("workers", self.workers);
         field.required("hosts", self.hosts);
@@ -156,12 +148,7 @@ struct Queue {
         field.required("copies", self.copies);
         field.required("copies_wanted", self.copies_wanted);
         field.sparse("paused", self.is_paused);
-        field.sparse("attempts", self.attempts);
-        field.sparse("expires", self.expires);
         field.sparse("withheld_here", self.withheld_here);
-        field.sparse("max_running", self.max_running);
-        field.sparse("max_rate", self.max_rate);
-        field.sparse("keyed", self.is_keyed);
         field.sparse("changed_so_far", self.changed_so_far);
         field.required("done_total", self.done_total);
         field.source(self.json);

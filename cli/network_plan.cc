@@ -37,11 +37,9 @@ std::string table_of_queue(const api::Queue& queue) {
         advise(advice);
         text += "# " + advice;
     }
-    const auto expires = std::chrono::ceil<std::chrono::seconds>(queue.expires).count();
-    return text + config::to_text(config::NetworkPlan::Queue{
-                      queue.name, queue.topics, queue.max_jobs, queue.max_bytes, queue.attempts,
-                      static_cast<std::uint64_t>(expires), queue.is_paused, queue.max_running,
-                      queue.max_rate.per_day, queue.is_keyed});
+    const api::QueueSettings& settings = queue;
+    return text + config::to_text(config::NetworkPlan::Queue{queue.name, queue.topics, settings,
+                                                             queue.is_paused});
 }
 
 std::string how_to_bring_jobs() {

@@ -5,12 +5,14 @@
 #include <thread>
 
 #include "api/queues.h"
+#include "cli/backup/queue_settings.h"
 #include "cli/queue_views.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
 #include "client/handle.h"
+#include "config/queue_options.h"
 #include "config/text/glob.h"
 
 namespace hearsay::client {
@@ -28,13 +30,7 @@ struct QueueOptions : QueueView {
     std::vector<std::string> holders;
     bool has_automatic_holders = false;
     std::string since;
-    std::uint64_t max_jobs = 0;
-    std::optional<std::string> max_bytes;
-    std::optional<std::uint64_t> attempts;
-    std::optional<std::uint64_t> max_running;
-    std::optional<std::string> max_rate;
-    bool is_keyed = false;
-    std::string expires;
+    api::QueueChanges settings;
     std::string publisher;
     bool is_now = false;
     bool stops = false;
@@ -91,38 +87,33 @@ void advise_of_overlap(Visit& visit, const QueueOptions& options, const ChangedJ
         advise("A cancelled job no longer counts towards --max-running, even while it runs.\n");
 }
 
-api::JobRate rate_argument(const std::string& text) {
-    const auto per_day = config::parse_job_rate(text);
-    if (per_day && api::JobRate{*per_day}.per_second() <= api::JobRate::kPerSecondMax)
-        return {*per_day};
-    const auto error = per_day ? config::UnitError::too_large : per_day.error();
-    throw CLI::ValidationError(
-        "--max-rate", printable(text) + " " + std::string(config::job_rate_problem(error)));
+// Returns the number that api::QueueSetting describes, for a size, a duration or a rate.
+std::uint64_t setting_argument(const api::QueueSetting& setting, const std::string& text) {
+    const std::string option = config::option_of(setting);
+    if (setting.kind == api::QueueSetting::Kind::duration) {
+        const Duration time = text == "never" ? Milliseconds{} : duration_argument(option, text);
+        return static_cast<std::uint64_t>(time.count());
+    }
+    if (setting.kind == api::QueueSetting::Kind::rate) {
+        const auto per_day = config::parse_job_rate(text);
+        if (per_day && *per_day <= setting.max) return *per_day;
+        const auto error = per_day ? config::UnitError::too_large : per_day.error();
+        throw CLI::ValidationError(
+            option, printable(text) + " " + std::string(config::job_rate_problem(error)));
+    }
+    const auto bytes = config::parse_size(text);
+    if (!bytes)
+        throw CLI::ValidationError(option, printable(text) + " is not a size, such as 500MiB");
+    if (const std::string doubt = config::point_doubt(text); !doubt.empty())
+        throw CLI::ValidationError(option, printable(doubt));
+    return *bytes;
 }
 
 Json settings_of(const QueueOptions& options) {
-    Json request{{"queue", options.queue}};
+    Json request = queue_request(options.queue, options.settings);
     if (!options.topics.empty()) request["topics"] = options.topics;
-    if (options.attempts) request["attempts"] = *options.attempts;
-    if (!options.expires.empty())
-        request["expires"] = seconds_in(options.expires == "never"
-                                            ? Milliseconds{}
-                                            : duration_argument("--expires", options.expires));
-    if (options.max_jobs != 0) request["max_jobs"] = options.max_jobs;
-    if (options.max_bytes) {
-        const auto bytes = config::parse_size(*options.max_bytes);
-        if (!bytes)
-            throw CLI::ValidationError(
-                "--max-bytes", printable(*options.max_bytes) + " is not a size, such as 500MiB");
-        if (const std::string doubt = config::point_doubt(*options.max_bytes); !doubt.empty())
-            throw CLI::ValidationError("--max-bytes", printable(doubt));
-        request["max_bytes"] = *bytes;
-    }
-    if (options.is_keyed) request["keyed"] = true;
     if (!options.holders.empty() || options.has_automatic_holders)
         request["holders"] = options.holders;
-    if (options.max_running) request["max_running"] = *options.max_running;
-    if (options.max_rate) request["max_rate"] = rate_argument(*options.max_rate).per_second();
     return request;
 }
 
@@ -157,8 +148,7 @@ void set_queue(const Globals& globals, const QueueOptions& options) {
     const Json request = settings_of(options);
     if (request.size() == 1)
         throw Stop{kExitUsage,
-                   "nothing to set: give patterns, --attempts, --max-jobs, --max-bytes, "
-                   "--max-running, --max-rate, --keyed, --expires or --holder"};
+                   "nothing to set: give patterns, or an option of `hearsay queue set --help`"};
     Visit visit(globals);
     if (!options.topics.empty() && !options.is_sure) refuse_dropping_patterns(visit, options);
     const Json reply = visit.ask("queue.set", request);
@@ -428,33 +418,33 @@ void add_show_options(const QueueVerb& verb) {
         ->excludes("--json");
 }
 
-void add_limit_options(const QueueVerb& verb) {
-    auto& [app, options] = verb;
-    app.add_option(
-           "--max-jobs", options.max_jobs,
-           "Refuse new jobs while the queue holds N jobs, failed ones included (default: 10000000)")
-        ->check(CLI::Range(std::uint64_t{1}, std::uint64_t{1} << 53))
-        ->type_name("N");
-    app.add_option("--max-bytes", options.max_bytes,
-                   "Refuse new jobs while the queue's jobs take this much space (default: 10GiB)")
-        ->type_name("SIZE");
-    app.add_option("--max-running", options.max_running,
-                   "Run at most N jobs at once, on all hosts together; 0 removes the limit")
-        ->check(CLI::Range(std::uint64_t{0}, (std::uint64_t{1} << 53) - 1))
-        ->type_name("N");
-    app.add_option("--max-rate", options.max_rate,
-                   "Start jobs no faster than RATE, such as 10/s or 100/min, on all hosts "
-                   "together; 0 removes the limit")
-        ->type_name("RATE");
-    app.add_flag("--keyed", options.is_keyed,
-                 "Run the jobs of each --job-key one at a time and in order; cannot be undone");
-    add_duration(
-        app, "--expires", options.expires,
-        "Delete the queue once it has had no jobs and no workers for this long (default: never)");
+void add_setting_option(const QueueVerb& verb, const api::QueueSetting& setting) {
+    using Kind = api::QueueSetting::Kind;
+    const std::string option = config::option_of(setting);
+    const auto set = [&changes = verb.options.settings, &setting](std::uint64_t value) {
+        changes[setting.name] = value;
+    };
+    const auto read = [set, &setting](const std::string& text) {
+        set(setting_argument(setting, text));
+    };
+    if (setting.kind == Kind::flag)
+        verb.app.add_flag_callback(
+            option, [set] { set(1); }, setting.help);
+    else if (setting.kind == Kind::count)
+        verb.app.add_option_function<std::uint64_t>(option, set, setting.help)
+            ->check(CLI::Range(setting.min, setting.max))
+            ->type_name("N");
+    else
+        verb.app.add_option_function<std::string>(option, read, setting.help)
+            ->type_name(setting.kind == Kind::size   ? "SIZE"
+                        : setting.kind == Kind::rate ? "RATE"
+                                                     : "DURATION");
 }
 
-void add_holder_options(const QueueVerb& verb) {
+// Adds the options that `create` and `set` share.
+void add_definition_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
+    for (const api::QueueSetting& setting : api::kQueueSettings) add_setting_option(verb, setting);
     app.add_option("--holder", options.holders,
                    "Store the queue's jobs on HOST; repeat the option for up to 5 hosts (default: "
                    "chosen automatically)")
@@ -470,12 +460,7 @@ void add_set_options(const QueueVerb& verb) {
     auto& [app, options] = verb;
     app.add_option("TOPIC", options.topics,
                    "Replace the queue's topics by these; * matches any characters (quote it)");
-    app.add_option("--attempts", options.attempts,
-                   "Mark a job as failed after N attempts; 0 uses each worker's limit")
-        ->check(CLI::Range(std::uint64_t{0}, std::uint64_t{UINT32_MAX}))
-        ->type_name("N");
-    add_limit_options(verb);
-    add_holder_options(verb);
+    add_definition_options(verb);
     app.add_flag("--yes", options.is_sure, "Confirm that the queue stops taking some topics");
 }
 
@@ -487,8 +472,7 @@ void add_create_options(const QueueVerb& verb) {
         app, "--since", options.since,
         "Fill a new queue with the stored messages from this long ago, or from this time, onwards")
         ->type_name("DURATION|TIME");
-    add_limit_options(verb);
-    add_holder_options(verb);
+    add_definition_options(verb);
 }
 
 }  // namespace

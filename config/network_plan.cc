@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <utility>
 
 #include "config/parse.h"
 #include "config/text/duration.h"
@@ -14,6 +15,22 @@
 
 namespace hearsay::config {
 namespace {
+
+using SettingKind = api::QueueSetting::Kind;
+
+constexpr std::uint64_t kNanosecondsPerSecond = 1'000'000'000;
+
+std::string plan_key_of(const api::QueueSetting& setting) {
+    return setting.name + std::string(setting.kind == SettingKind::duration ? "_seconds" : "");
+}
+
+// A duration is rounded up to seconds.
+std::string plan_value_of(const api::QueueSetting& setting, std::uint64_t value) {
+    if (setting.kind == SettingKind::flag) return "true";
+    if (setting.kind == SettingKind::rate) return toml_string(format_job_rate(value));
+    const bool is_duration = setting.kind == SettingKind::duration;
+    return std::to_string(is_duration ? (value - 1) / kNanosecondsPerSecond + 1 : value);
+}
 
 class PlanReading {
 public:
@@ -101,31 +118,37 @@ private:
         plan_.acls.push_back(std::move(acl));
     }
 
-    std::uint64_t rate_at(const Value& table, const std::string& key) {
+    // Returns 0 if the key is missing, which stands for the default.
+    std::uint64_t setting_at(const Value& table, const api::QueueSetting& setting) {
+        const std::string key = plan_key_of(setting);
+        if (setting.kind == SettingKind::flag)
+            return value_at(table, key, ValueType::boolean).flag ? 1 : 0;
         const auto found = std::ranges::find(table.items, key, &Value::name);
         if (found == table.items.end()) return 0;
-        const auto per_day = parse_job_rate(found->text);
-        if (!per_day) report(*found, std::string(job_rate_problem(per_day.error())));
-        return per_day ? *per_day : 0;
+        if (setting.kind == SettingKind::rate) {
+            const auto per_day = parse_job_rate(found->text);
+            if (!per_day) report(*found, std::string(job_rate_problem(per_day.error())));
+            return per_day ? *per_day : 0;
+        }
+        const std::int64_t number = value_at(table, key, ValueType::integer).integer;
+        const auto unit = setting.kind == SettingKind::duration ? kNanosecondsPerSecond : 1;
+        if (std::cmp_greater(number, setting.max / unit))
+            report(*found, "is at most " + std::to_string(setting.max / unit));
+        return static_cast<std::uint64_t>(number) * unit;
     }
 
     // The exports of 0.6.0 have "fixed_topics", which now holds for every queue.
     void read_queue(const Value& table) {
-        check_keys(table, {"name", "topics", "max_jobs", "max_bytes", "attempts", "expires_seconds",
-                           "fixed_topics", "paused", "max_running", "max_rate", "keyed"});
-        const auto number = [&](const char* key) {
-            return static_cast<std::uint64_t>(value_at(table, key, ValueType::integer).integer);
-        };
+        std::vector<std::string> keys{"name", "topics", "paused", "fixed_topics"};
+        std::ranges::transform(api::kQueueSettings, std::back_inserter(keys), plan_key_of);
+        check_keys(table, {keys.begin(), keys.end()});
         NetworkPlan::Queue queue{text_at(table, "name"),
                                  texts_at(table, "topics"),
-                                 number("max_jobs"),
-                                 number("max_bytes"),
-                                 number("attempts"),
-                                 number("expires_seconds"),
-                                 value_at(table, "paused", ValueType::boolean).flag,
-                                 number("max_running"),
-                                 rate_at(table, "max_rate"),
-                                 value_at(table, "keyed", ValueType::boolean).flag};
+                                 {},
+                                 value_at(table, "paused", ValueType::boolean).flag};
+        for (const api::QueueSetting& setting : api::kQueueSettings)
+            if (const std::uint64_t value = setting_at(table, setting); value != 0)
+                setting.set(queue.settings, value);
         if (queue.name.empty() || queue.topics.empty())
             report(table, "a [[queue]] needs a name and topics");
         for (const std::string& pattern : queue.topics)
@@ -176,17 +199,12 @@ std::string to_text(const NetworkPlan::Acl& acl) {
 }
 
 std::string to_text(const NetworkPlan::Queue& queue) {
-    const auto line = [](const std::string& key, std::uint64_t number) {
-        return number == 0 ? "" : key + " = " + std::to_string(number) + "\n";
-    };
-    return "[[queue]]\nname = " + toml_string(queue.name) + "\n" +
-           list_line("topics", queue.topics) + line("max_jobs", queue.max_jobs) +
-           line("max_bytes", queue.max_bytes) + line("attempts", queue.attempts) +
-           line("expires_seconds", queue.expires_seconds) + line("max_running", queue.max_running) +
-           (queue.max_rate_per_day == 0
-                ? ""
-                : "max_rate = " + toml_string(format_job_rate(queue.max_rate_per_day)) + "\n") +
-           (queue.is_keyed ? "keyed = true\n" : "") + (queue.is_paused ? "paused = true\n" : "");
+    std::string text =
+        "[[queue]]\nname = " + toml_string(queue.name) + "\n" + list_line("topics", queue.topics);
+    for (const api::QueueSetting& setting : api::kQueueSettings)
+        if (const std::uint64_t value = setting.get(queue.settings); value != 0)
+            text += plan_key_of(setting) + " = " + plan_value_of(setting, value) + "\n";
+    return text + (queue.is_paused ? "paused = true\n" : "");
 }
 
 }  // namespace hearsay::config

@@ -1,9 +1,9 @@
 #pragma once
 
-#include <cstdint>
 #include <string>
 #include <vector>
 
+#include "api/queue_settings.h"
 #include "config/text/problem.h"
 
 namespace hearsay::config {
@@ -22,18 +22,11 @@ struct NetworkPlan {
         std::vector<std::string> roles;
         unsigned line = 0;
     };
-    // A number that is 0 has its default.
     struct Queue {
         std::string name;
         std::vector<std::string> topics;
-        std::uint64_t max_jobs = 0;
-        std::uint64_t max_bytes = 0;
-        std::uint64_t attempts = 0;
-        std::uint64_t expires_seconds = 0;
+        api::QueueSettings settings;
         bool is_paused = false;
-        std::uint64_t max_running = 0;
-        std::uint64_t max_rate_per_day = 0;
-        bool is_keyed = false;
     };
 
     std::vector<Host> hosts;

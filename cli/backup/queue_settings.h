@@ -7,6 +7,9 @@
 // Gives a queue the settings that a backup or a network's plan has saved. Failures throw Stop.
 namespace hearsay::client {
 
+// Returns the keys of a `queue.create` or `queue.set` that makes these changes.
+Json queue_request(const std::string& name, const api::QueueChanges& changes);
+
 // The holders are chosen automatically.
 void create_saved_queue(Visit& visit, const config::NetworkPlan::Queue& queue);
 

@@ -24,8 +24,8 @@ _hearsay_table()
         'queue') subcommands='list show create set pause resume delete retry release cancel purge retire import' ;;
         'queue list') options+=([--json]=flag) ;;
         'queue show') options+=([--json]=flag [--job-id]='' [--topic]=topics [--job-key]='' [--state]='=waiting running delayed failed' [--limit]='' [--raw]=flag); arguments=(queues '') ;;
-        'queue create') options+=([--json]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--holder]=members [--auto-holders]=flag); arguments=('' topics); last_repeats=yes ;;
-        'queue set') options+=([--json]=flag [--attempts]='' [--max-jobs]='' [--max-bytes]='' [--max-running]='' [--max-rate]='' [--keyed]=flag [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--holder]=members [--auto-holders]=flag [--yes]=flag); arguments=(queues topics); last_repeats=yes ;;
+        'queue create') options+=([--json]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-jobs]='' [--max-bytes]='' [--attempts]='' [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-running]='' [--max-rate]='' [--keyed]=flag [--holder]=members [--auto-holders]=flag); arguments=('' topics); last_repeats=yes ;;
+        'queue set') options+=([--json]=flag [--max-jobs]='' [--max-bytes]='' [--attempts]='' [--expires]='=10s 30s 1min 5min 1h 1d 7d 30d' [--max-running]='' [--max-rate]='' [--keyed]=flag [--holder]=members [--auto-holders]=flag [--yes]=flag); arguments=(queues topics); last_repeats=yes ;;
         'queue pause') options+=([--json]=flag); arguments=(queues) ;;
         'queue resume') options+=([--json]=flag); arguments=(queues) ;;
         'queue delete') options+=([--json]=flag [--yes]=flag); arguments=(queues) ;;

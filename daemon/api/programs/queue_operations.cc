@@ -17,8 +17,6 @@ namespace {
 constexpr std::array<std::string_view, 6> kPhaseNames{"",       "waiting", "delayed",
                                                       "failed", "running", "retrying"};
 constexpr std::uint32_t kListedByDefault = 100;
-// JSON readers count exactly up to here.
-constexpr std::uint64_t kQueueLimitMax = std::uint64_t{1} << 53;
 
 // The error is the sentence of a `bad_request`.
 Result<JobQuery, const char*> query_of(const std::optional<std::string>& state,
@@ -127,28 +125,10 @@ ApiError failure_of(const std::optional<CommandResult>& result, std::uint64_t pr
     return {"no_holder", std::move(text)};
 }
 
-std::optional<ApiError> refuse_settings(const QueueSettings& request, const Caller& caller) {
+std::optional<ApiError> refuse_definition(const QueueDefinition& request, const Caller& caller) {
     if (!NamedReaders::is_valid_name(request.queue))
         return ApiError{"bad_name", "the name of a queue has 1 to 64 letters, digits and . _ - @"};
-    if (request.expires && *request.expires != Duration::zero() &&
-        *request.expires < std::chrono::milliseconds(1))
-        return ApiError{"bad_request", R"("expires" is at least 0.001 seconds, or 0 for never)"};
-    for (const auto& limit : {request.max_jobs, request.max_bytes})
-        if (limit && (*limit == 0 || *limit >= kQueueLimitMax))
-            return ApiError{"bad_request", R"("max_jobs" and "max_bytes" are from 1 to 2^53)"};
-    if (request.max_running >= kQueueLimitMax)
-        return ApiError{"bad_request", R"("max_running" is less than 2^53, or 0 for no limit)"};
-    if (const double rate = request.max_rate.value_or(0);
-        rate < 0 || rate > api::JobRate::kPerSecondMax ||
-        (rate > 0 && api::JobRate::from_per_second(rate).per_day == 0))
-        return ApiError{"bad_request",
-                        R"("max_rate" counts jobs a second, from one a day to 1000000 a second, )"
-                        "or is 0 for no limit"};
-    // A reply has the rate to six places, which is up to 0.05 jobs a day off, and may come back.
-    if (const double per_day = request.max_rate.value_or(0) * api::JobRate::kDaySeconds;
-        std::abs(per_day - std::round(per_day)) > std::max(0.05, per_day / 1000))
-        return ApiError{"bad_request", R"("max_rate" counts jobs a second, and has to come to a )"
-                                       "whole number of jobs a day, such as 2 / 86400"};
+    if (!request.problem.empty()) return ApiError{"bad_request", request.problem};
     // A queue holds up the publishers of its topics, and stores what they say.
     for (const std::string& pattern : request.topics.value_or(api::Texts()))
         if (auto why = caller.refuse(request, ApiRight::read, pattern))
@@ -170,22 +150,54 @@ std::optional<ApiError> find_holders(const api::Texts& words, const KnownHosts& 
     return std::nullopt;
 }
 
-QueueOrder order_from(const QueueSettings& settings) {
-    QueueOrder order{settings.queue,
-                     settings.topics.value_or(api::Texts()),
-                     {},
-                     settings.max_jobs,
-                     settings.max_bytes};
-    // All hosts have to read the same duration from the record's text.
-    if (settings.expires)
-        order.expires = std::chrono::ceil<std::chrono::milliseconds>(*settings.expires);
-    order.is_keyed = settings.keyed;
-    order.max_running = settings.max_running;
-    if (settings.max_rate) order.max_rate = api::JobRate::from_per_second(*settings.max_rate);
-    return order;
+// A reply has a rate to six places, which is up to 0.05 jobs a day off, and may come back.
+bool is_valid_rate(double per_second) {
+    const double per_day = per_second * api::JobRate::kDaySeconds;
+    return per_second == 0 ||
+           (per_day >= 0.5 && per_second <= api::JobRate::kPerSecondMax &&
+            std::abs(per_day - std::round(per_day)) <= std::max(0.05, per_day / 1000));
+}
+
+std::optional<ApiError> read_order(const QueueDefinition& request, const Caller& caller,
+                                   const NodePort& node, QueueOrder& order) {
+    if (auto error = refuse_definition(request, caller)) return error;
+    order = {.name = request.queue,
+             .topics = request.topics.value_or(api::Texts()),
+             .settings = request.settings};
+    if (!request.holders) return std::nullopt;
+    return find_holders(*request.holders, KnownHosts(node), order.holders.emplace());
 }
 
 }  // namespace
+
+api::QueueChanges QueueDefinition::read_settings() {
+    using Kind = api::QueueSetting::Kind;
+    api::QueueChanges changes;
+    for (const api::QueueSetting& setting : api::kQueueSettings) {
+        const auto take = [&](bool is_valid, auto value, const std::string& rule) {
+            changes[setting.name] = static_cast<std::uint64_t>(value);
+            if (!is_valid) problem = '"' + std::string(setting.name) + "\" " + rule;
+        };
+        if (setting.kind == Kind::flag) {
+            if (const Choice given = choice(setting.name)) changes[setting.name] = *given ? 1 : 0;
+        } else if (setting.kind == Kind::duration) {
+            // All hosts have to read the same duration from the record's text.
+            if (const Time given = time(setting.name))
+                take(*given == Duration{} || *given >= std::chrono::milliseconds(1),
+                     Duration(std::chrono::ceil<std::chrono::milliseconds>(*given)).count(),
+                     "is at least 0.001 seconds, or 0 for never");
+        } else if (setting.kind == Kind::rate) {
+            if (const Decimal given = decimal(setting.name))
+                take(is_valid_rate(*given), api::JobRate::from_per_second(*given).per_day,
+                     "counts jobs a second, up to 1000000, and has to come to a whole number of "
+                     "jobs a day, such as 2 / 86400; 0 removes the limit");
+        } else if (const Number given = number(setting.name)) {
+            take(*given >= setting.min && *given <= setting.max, *given,
+                 "is from " + std::to_string(setting.min) + " to " + std::to_string(setting.max));
+        }
+    }
+    return changes;
+}
 
 std::string unrecallable_warning(const std::string& where) {
     return "a worker on " + where +
@@ -252,39 +264,26 @@ void QueueOperations::ask(const ApiRequest& request, const std::string& queue, J
 // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
 void QueueOperations::create(const CreateQueueRequest& request, Output& output) {
-    if (const auto error = refuse_settings(request.settings, output.caller()))
+    QueueOrder order;
+    if (const auto error = read_order(request.given, output.caller(), node_, order))
         return output.reply_error(request, *error);
     if (request.since && *request.since < Duration::zero())
         return output.reply_error(request, {"bad_request", R"("since" must not be negative)"});
-    QueueOrder order = order_from(request.settings);
     order.since = request.since;
     order.is_privileged = output.caller().is_service("");
     order.may_change_settings = output.caller().may(ApiRight::manage, order.name);
-    if (const auto& words = request.settings.holders)
-        if (const auto error = find_holders(*words, KnownHosts(node_), order.holders.emplace()))
-            return output.reply_error(request, *error);
     const auto error = queues_.create(order);
     error ? output.reply_error(request, *error) : reply_when_saved(request, output);
 }
 
 void QueueOperations::set(const SetQueueRequest& request, Output& output) {
-    if (const auto error = refuse_settings(request.settings, output.caller()))
+    QueueOrder order;
+    if (const auto error = read_order(request.given, output.caller(), node_, order))
         return output.reply_error(request, *error);
-    if (request.attempts > UINT32_MAX)
-        return output.reply_error(request, {"bad_request", R"("attempts" is less than 2^32)"});
-    QueueOrder order = order_from(request.settings);
-    order.attempts = request.attempts;
-    order.replaces_topics = request.settings.topics.has_value();
-    if (const auto& words = request.settings.holders)
-        if (const auto error = find_holders(*words, KnownHosts(node_), order.holders.emplace()))
-            return output.reply_error(request, *error);
-    if (!order.replaces_topics && !order.attempts && !order.max_jobs && !order.max_bytes &&
-        !order.expires && !order.max_running && !order.max_rate && !order.is_keyed &&
-        !order.holders)
+    order.replaces_topics = request.given.topics.has_value();
+    if (!order.replaces_topics && order.settings.empty() && !order.holders)
         return output.reply_error(
-            request,
-            {"bad_request", R"(queue.set needs "topics", "attempts", "holders", "max_jobs", )"
-                            R"("max_bytes", "max_running", "max_rate", "keyed" or "expires")"});
+            request, {"bad_request", R"(queue.set needs "topics", "holders" or a setting)"});
     if (const auto error = queues_.set(order)) return output.reply_error(request, *error);
     reply_when_saved(request, output, output.caller().warn_of_missed(ApiRight::read, order.topics));
 }

@@ -12,24 +12,22 @@ namespace hearsay::host {
 struct QueueRequest : TypedRequest {
     std::string queue = needed_text("queue");
 };
-struct QueueSettings : TypedRequest {
+// The keys that `queue.create` and `queue.set` share.
+struct QueueDefinition : TypedRequest {
     std::string queue = needed_text("queue");
     List topics = list("topics");
-    Number max_jobs = number("max_jobs");
-    Number max_bytes = number("max_bytes");
-    Time expires = time("expires");
-    Number max_running = number("max_running");
-    Decimal max_rate = decimal("max_rate");
-    Choice keyed = choice("keyed");
     List holders = list("holders");
+    std::string problem = {};  // of a setting whose value is out of its bounds
+    api::QueueChanges settings = read_settings();
+
+    api::QueueChanges read_settings();
 };
 struct CreateQueueRequest : TypedRequest {
-    QueueSettings settings{*this};
+    QueueDefinition given{*this};
     Time since = time("since");
 };
 struct SetQueueRequest : TypedRequest {
-    QueueSettings settings{*this};
-    Number attempts = number("attempts");
+    QueueDefinition given{*this};
 };
 struct ReleaseJobsRequest : TypedRequest {
     std::string queue = needed_text("queue");

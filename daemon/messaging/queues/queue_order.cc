@@ -79,6 +79,23 @@ std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& 
     return std::nullopt;
 }
 
+std::optional<ApiError> change_settings(api::QueueRecord& record, const QueueOrder& order) {
+    for (const api::QueueSetting& setting : api::kQueueSettings) {
+        const auto given = order.settings.find(setting.name);
+        // Giving an expiry again counts as a use of the queue.
+        const bool is_use = setting.version == &api::QueueRecord::expiry_version;
+        if (given == order.settings.end() || (given->second == setting.get(record) && !is_use))
+            continue;
+        if (setting.version)
+            ++(record.*setting.version);
+        else if (given->second < setting.get(record))
+            return ApiError{"bad_request", "the queue " + order.name + " is " + setting.name +
+                                               ", which cannot be undone"};
+        setting.set(record, given->second);
+    }
+    return std::nullopt;
+}
+
 }  // namespace
 
 api::Texts patterns_of(const api::QueueRecord& record) {
@@ -103,36 +120,23 @@ std::optional<ApiError> apply_order(const QueueOrder& order, api::QueueRecord& r
                                     const Rosters& rosters, WallTime now) {
     std::uint64_t since_ms = now.ms;
     if (!record.exists()) {
-        record = {std::max(now.ms, record.deleted + 1), record.deleted};
+        record = api::QueueRecord::deletion_of(record.deleted);
+        record.created = std::max(now.ms, record.deleted + 1);
         if (order.topics.empty())
             record.topics.emplace_back(std::string(api::kJobTopicPrefix) + order.name, now.ms);
         const Duration since = std::min(order.since.value_or(Duration{}), QueueGroups::kJobTimeMax);
         since_ms -=
             std::min(since_ms, static_cast<std::uint64_t>(since / std::chrono::milliseconds(1)));
     }
-    const auto limits = std::pair(order.max_jobs.value_or(record.max_jobs),
-                                  order.max_bytes.value_or(record.max_bytes));
-    if (limits != std::pair(record.max_jobs, record.max_bytes)) ++record.limits_version;
-    std::tie(record.max_jobs, record.max_bytes) = limits;
-    if (order.attempts) ++record.attempts_version;
-    record.attempts = order.attempts.value_or(record.attempts);
-    // Also if it stays the same, as that counts as a use.
-    if (order.expires) ++record.expiry_version;
-    record.expires = order.expires.value_or(record.expires);
-    if (order.max_running) ++record.running_version;
-    record.max_running = order.max_running.value_or(record.max_running);
-    if (order.max_rate) ++record.rate_version;
-    record.max_rate = order.max_rate.value_or(record.max_rate);
-    if (record.is_keyed && order.is_keyed == false)
-        return ApiError{"bad_request",
-                        "the queue " + order.name + " is keyed, which cannot be undone"};
-    record.is_keyed |= order.is_keyed == true;
+    if (auto error = change_settings(record, order)) return error;
     if (auto error = change_topics(record, order, since_ms)) return error;
     const GroupName queue{order.name, true};
     if (order.holders)
         if (auto error = name_holders(record, queue, *order.holders, rosters)) return error;
-    if (!order.sets_limit_or_keys()) return std::nullopt;
     // The settings share a value with the patterns, of which former ones are left out if need be.
+    // An order that only turns settings off is never refused for that.
+    if (std::ranges::none_of(order.settings, [](const auto& given) { return given.second > 0; }))
+        return std::nullopt;
     api::QueueRecord shown = record;
     shown.former_topics.clear();
     return fits_value(shown) ? std::nullopt : std::optional(too_many_topics());

@@ -10,21 +10,11 @@ struct QueueOrder {
     std::string name;
     std::vector<std::string> topics{};
     std::optional<Duration> since{};  // of a new queue
-    std::optional<std::uint64_t> max_jobs{};
-    std::optional<std::uint64_t> max_bytes{};
+    api::QueueChanges settings{};     // each is within the bounds of its row of api::kQueueSettings
     std::optional<std::vector<crypto::NodeId>> holders{};  // none: they are chosen automatically
-    std::optional<std::uint64_t> attempts{};               // 0: each worker has its own limit
-    std::optional<Duration> expires{};                     // 0: never
     bool replaces_topics = false;                          // otherwise they are added
-    bool is_privileged = false;  // it comes from root or the daemon's user
-    std::optional<std::uint64_t> max_running{};  // 0 removes the limit
-    std::optional<api::JobRate> max_rate{};      // likewise
-    std::optional<bool> is_keyed{};
+    bool is_privileged = false;       // it comes from root or the daemon's user
     bool may_change_settings = true;  // its user has the right `manage`
-
-    bool sets_limit_or_keys() const {
-        return max_running > 0U || max_rate > api::JobRate{} || is_keyed == true;
-    }
 };
 
 api::Texts patterns_of(const api::QueueRecord& record);

@@ -133,13 +133,7 @@ api::Queue QueueReport::describe(const Rosters& rosters,
     const WallTime now = now_().wall;
     listed.name = name_.name;
     for (const auto& [pattern, since] : record_.topics) listed.topics.push_back(pattern);
-    listed.max_jobs = record_.max_jobs;
-    listed.max_bytes = record_.max_bytes;
-    listed.attempts = record_.attempts;
-    listed.expires = record_.expires;
-    listed.max_running = record_.max_running;
-    listed.max_rate = record_.max_rate;
-    listed.is_keyed = record_.is_keyed;
+    static_cast<api::QueueSettings&>(listed) = record_;
     listed.is_paused = record_.is_paused();
     listed.cancelled = record_.cancelled;
     listed.done_total = done_.total();

@@ -97,10 +97,11 @@ void DurableQueues::change_record(const std::string& name, const api::QueueRecor
 // The changes that come with time.
 void DurableQueues::update_record(const std::string& name, Entry& entry) {
     api::QueueRecord record = entry.record;
-    if (entry.queue->has_expired())
-        return change_record(
-            name,
-            {.created = record.created, .deleted = record.created, .expired = record.created});
+    if (entry.queue->has_expired()) {
+        record = api::QueueRecord::deletion_of(record.created);
+        record.expired = record.deleted;
+        return change_record(name, record);
+    }
     if (entry.cancelled == 0) return;
     if (const Instant due = entry.counted_at + LocalQueue::kStatePause;
         refreshed_at_ < due && !has_stopped_) {
@@ -514,7 +515,7 @@ std::optional<ApiError> DurableQueues::remove(const std::string& name) {
     if (listed.workers > 0)
         return ApiError{"queue_in_use", "the queue " + name + " has workers on " +
                                             listed.hosts.front().label + "; stop them first"};
-    change_record(name, {entry.record.created, entry.record.created});
+    change_record(name, api::QueueRecord::deletion_of(entry.record.created));
     return std::nullopt;
 }
 

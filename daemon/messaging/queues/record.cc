@@ -42,31 +42,45 @@ void merge_topics(api::QueueRecord& into, const api::QueueRecord& other) {
     into.former_topics = std::max(into.former_topics, other.former_topics);
 }
 
+// The greater version wins, and of two equal ones the greater values.
+void merge_settings(api::QueueRecord& into, const api::QueueRecord& other) {
+    for (const api::QueueSetting& setting : api::kQueueSettings) {
+        const auto rank_of = [&](const api::QueueRecord& record) {
+            std::array<std::uint64_t, api::kQueueSettings.size() + 1> rank{};
+            if (setting.version) rank.front() = record.*setting.version;
+            for (std::size_t at = 1; const api::QueueSetting& one : api::kQueueSettings)
+                if (one.version == setting.version) rank.at(at++) = one.get(record);
+            return rank;
+        };
+        if (rank_of(other) <= rank_of(into)) continue;
+        if (setting.version) into.*setting.version = other.*setting.version;
+        for (const api::QueueSetting& one : api::kQueueSettings)
+            if (one.version == setting.version) one.set(into, one.get(other));
+    }
+}
+
 }  // namespace
 
 api::QueueRecord merged(const api::QueueRecord& one, const api::QueueRecord& other) {
     const std::uint64_t deleted = std::max(one.deleted, other.deleted);
     const bool has_one = one.created > deleted;
     const bool has_other = other.created > deleted;
-    api::QueueRecord result = has_one ? one : has_other ? other : api::QueueRecord{deleted};
+    api::QueueRecord result = has_one     ? one
+                              : has_other ? other
+                                          : api::QueueRecord::deletion_of(deleted);
     result.deleted = deleted;
     if (!result.exists() && std::max(one.expired, other.expired) == deleted)
         result.expired = deleted;
     if (!has_one || !has_other) return result;
 
     merge_topics(result, other);
+    merge_settings(result, other);
     const auto take_greater = [&](auto... members) {
         if (std::tie(other.*members...) > std::tie(one.*members...))
             std::tie(result.*members...) = std::tie(other.*members...);
     };
     using Of = api::QueueRecord;
     take_greater(&Of::created);
-    take_greater(&Of::limits_version, &Of::max_jobs, &Of::max_bytes);
-    take_greater(&Of::attempts_version, &Of::attempts);
-    take_greater(&Of::expiry_version, &Of::expires);
-    take_greater(&Of::running_version, &Of::max_running);
-    take_greater(&Of::rate_version, &Of::max_rate);
-    take_greater(&Of::is_keyed);
     take_greater(&Of::pauses);
     take_greater(&Of::cancelled);
     take_greater(&Of::choice, &Of::term, &Of::is_named, &Of::holders, &Of::stranded);

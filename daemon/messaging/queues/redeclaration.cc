@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "config/text/duration.h"
+#include "config/queue_options.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
 #include "daemon/messaging/hosts/labels.h"
@@ -44,22 +44,10 @@ bool has_patterns(const api::Texts& present, const api::Texts& given) {
 
 // The options of `queue set` that turn one record into the other, each after a space.
 std::string changed_options(const api::QueueRecord& before, const api::QueueRecord& after) {
-    std::string options;
-    const auto add = [&](auto setting, const char* option, const std::string& value) {
-        if (before.*setting != after.*setting) options.append(option).append(value);
-    };
-    using Of = api::QueueRecord;
-    add(&Of::max_jobs, " --max-jobs ", std::to_string(after.max_jobs));
-    add(&Of::max_bytes, " --max-bytes ", config::format_size(after.max_bytes));
-    add(&Of::max_running, " --max-running ", std::to_string(after.max_running));
-    add(&Of::max_rate, " --max-rate ", config::format_job_rate(after.max_rate.per_day));
-    add(&Of::is_keyed, " --keyed", "");
-    add(&Of::expires, " --expires ",
-        after.expires == Duration{} ? "never" : config::format_duration(after.expires));
-    if (!after.is_named)
-        add(&Of::choice, " --auto-holders", "");
-    else
-        for (const std::string& holder : after.holders) add(&Of::choice, " --holder ", holder);
+    std::string options = config::options_for(api::changes_between(before, after));
+    if (before.choice == after.choice) return options;
+    if (!after.is_named) return options + " --auto-holders";
+    for (const std::string& holder : after.holders) options += " --holder " + holder;
     return options;
 }
 

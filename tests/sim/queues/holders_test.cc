@@ -8,12 +8,16 @@
 namespace hearsay::sim {
 namespace {
 
+api::QueueChanges expiry_after(Duration time) { return {{"expires", time.count()}}; }
+
 struct HeldQueue {
     explicit HeldQueue(std::size_t size, std::optional<Duration> expires = {})
         : HeldQueue(ethernet(size, base_seed()), expires) {}
     explicit HeldQueue(Options options, std::optional<Duration> expires = {})
         : hosts(std::move(options)) {
-        hosts.create(0, {.name = QueueHosts::kQueue, .topics = {"jobs/*"}, .expires = expires});
+        host::QueueOrder order{QueueHosts::kQueue, {"jobs/*"}};
+        if (expires) order.settings = expiry_after(*expires);
+        hosts.create(0, order);
         network.run_for(5s);
         holders = hosts.holders(0);
         for (const std::size_t host : network.running())
@@ -384,7 +388,7 @@ TEST_CASE("a queue expires only when all holders have seen it empty and unused",
     check_stays();
     queue.network.restart(queue.holders[1]);
     queue.network.run_for(15s);
-    queue.hosts.create(0, {.name = QueueHosts::kQueue, .expires = 20s});
+    queue.hosts.create(0, {.name = QueueHosts::kQueue, .settings = expiry_after(20s)});
     queue.network.run_for(19s);
     CHECK(queue.exists_on(0));
     queue.network.run_for(3s);
@@ -425,8 +429,9 @@ TEST_CASE("a host that may only publish hands over its jobs on a removed pattern
 TEST_CASE("records merge in any order, and those without settings undo none", "[sim][holders]") {
     crypto::Random random = plan_random("records", base_seed());
     const auto any_record = [&](std::uint64_t versions) {
-        api::QueueRecord record{
-            1 + random.below(3), 0, {{std::to_string(random.below(3)), random.below(3)}}};
+        api::QueueRecord record;
+        record.created = 1 + random.below(3);
+        record.topics = {{std::to_string(random.below(3)), random.below(3)}};
         for (std::uint64_t* const number :
              {&record.topics_version, &record.attempts_version, &record.attempts,
               &record.expiry_version, &record.pauses, &record.cancelled})

@@ -19,7 +19,7 @@ struct KeyedQueue {
     }
     void hold_on(const std::vector<std::size_t>& holders) {
         host::QueueOrder order{QueueHosts::kQueue, {"jobs/*"}};
-        order.is_keyed = true;
+        order.settings["keyed"] = 1;
         order.holders.emplace();
         for (const std::size_t host : holders) order.holders->push_back(network.node(host).id);
         hosts.create(holders.front(), order);

@@ -10,7 +10,7 @@ struct LaggingQueue {
     // Hosts 0 to 2 are its holders, and host 3 is none.
     explicit LaggingQueue(bool is_keyed = false) : hosts(ethernet(4, base_seed())) {
         host::QueueOrder order{QueueHosts::kQueue, {"jobs/*"}};
-        order.is_keyed = is_keyed;
+        order.settings["keyed"] = is_keyed ? 1 : 0;
         order.holders = {network.node(0).id, network.node(1).id, network.node(2).id};
         hosts.create(0, order);
         network.run_for(5s);

@@ -10,8 +10,8 @@ namespace {
 host::QueueOrder limited_queue(std::uint64_t max_running, double per_second) {
     return {.name = QueueHosts::kQueue,
             .topics = {"jobs/*"},
-            .max_running = max_running,
-            .max_rate = api::JobRate::from_per_second(per_second)};
+            .settings = {{"max_running", max_running},
+                         {"max_rate", api::JobRate::from_per_second(per_second).per_day}}};
 }
 
 TEST_CASE("a backlog runs at the rate, and the hosts take turns", "[sim][limits]") {

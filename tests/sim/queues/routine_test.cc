@@ -25,8 +25,9 @@ public:
     // A partition is no part of such a story, as each of its sides has the limits for itself.
     void tell_with_limits() {
         const std::uint64_t which = random_.below(3);
-        order_.max_running = which == 0 ? 0 : 1 + random_.below(6);
-        order_.max_rate = api::JobRate::from_per_second(
+        is_limited_ = true;
+        settings_.max_running = which == 0 ? 0 : 1 + random_.below(6);
+        settings_.max_rate = api::JobRate::from_per_second(
             which == 1 ? 0 : static_cast<double>(2 + random_.below(4)));
         job_time_max_ = 2s;
         workers_.on_job = [this] { judge_limits(); };
@@ -34,7 +35,7 @@ public:
     }
 
     void tell_with_keys() {
-        order_.is_keyed = true;
+        settings_.is_keyed = true;
         job_time_max_ = 2s;
         for (const std::size_t host : network_.running())
             network_.set_clock_offset(host, static_cast<std::int64_t>(random_.below(400)));
@@ -64,7 +65,9 @@ public:
             hosts_.disk(host).sync_time = random_.between(100us, one_in(4) ? 80ms : 5ms);
             sync_time_max_ = std::max(sync_time_max_, hosts_.disk(host).sync_time);
         }
-        hosts_.create(any_host(), order_);
+        hosts_.create(any_host(), {.name = QueueHosts::kQueue,
+                                   .topics = {"jobs/*"},
+                                   .settings = api::changes_between({}, settings_)});
         network_.run_for(1s);
         for (const std::size_t host : hosts_.holders(0)) trace(host, "is a holder");
         for (std::uint64_t left = 2 + random_.below(3); left > 0; --left) add_worker(any_host());
@@ -74,7 +77,7 @@ public:
             (this->*kEpisodes.at((turn == 0 ? seed_ : random_.next()) % kEpisodes.size()))();
         }
         workers_.add({.host = any_host(), .limit = 256});
-        CHECK(network_.run_until([&] { return is_through(); }, order_.max_running ? 10min : 2min));
+        CHECK(network_.run_until([&] { return is_through(); }, is_limited_ ? 10min : 2min));
         CHECK(workers_.count_done() > 0);
         std::map<std::string, std::size_t> starts_by_key;
         for (std::size_t number = 0; number < hosts_.jobs.size(); ++number) {
@@ -107,16 +110,16 @@ private:
         std::uint64_t running = 0;
         for (const LeaseWorkers::Worker& worker : workers_.all)
             running += worker.jobs.size() + worker.prefetched.size();
-        if (order_.max_running > 0U && running > order_.max_running)
+        if (settings_.max_running > 0U && running > settings_.max_running)
             FAIL_CHECK("running: " << running << " jobs at " << network_.elapsed() / 1ms << " ms");
-        if (order_.max_rate->per_day == 0) return;
+        if (settings_.max_rate.per_day == 0) return;
         // The rate counts grants. A large job is fetched only then, behind a holder's transaction.
         const Duration early_max = host::GrantLimits::kBurst + 10ms + 2 * sync_time_max_;
         if (network_.time() + early_max < next_job_at_)
             FAIL_CHECK("rate: a job is " << (next_job_at_ - network_.time()) / 1ms
                                          << " ms early at " << network_.elapsed() / 1ms << " ms");
         next_job_at_ = std::max(next_job_at_, network_.time()) +
-                       Duration(24h) / static_cast<Duration::rep>(order_.max_rate->per_day);
+                       Duration(24h) / static_cast<Duration::rep>(settings_.max_rate.per_day);
     }
     bool is_through() {
         network_.run_for(500ms);
@@ -136,7 +139,7 @@ private:
         if (network_.running_count() == 0) return;
         const std::size_t host = any_host();
         trace(host, "publishes");
-        for (std::uint64_t left = order_.is_keyed ? random_.below(5) : 0; left > 0; --left)
+        for (std::uint64_t left = settings_.is_keyed ? random_.below(5) : 0; left > 0; --left)
             publish_keyed(one_in(2) ? host : any_host(), std::to_string(random_.below(4)));
         for (std::uint64_t left = 1 + random_.below(3); left > 0; --left)
             workers_.publish(host, random_.between(1ms, one_in(2) ? job_time_max_ : 50ms),
@@ -156,7 +159,7 @@ private:
         const Duration time = random_.between(1ms, one_in(2) ? job_time_max_ : 50ms);
         for (const std::size_t host : network_.running()) {
             trace(host, "publishes a twin");
-            workers_.publish(host, time, {.key = key, .job_key = order_.is_keyed ? "0" : ""});
+            workers_.publish(host, time, {.key = key, .job_key = settings_.is_keyed ? "0" : ""});
             if (one_in(3)) network_.run_for(random_.between(0ms, 5ms));
         }
     }
@@ -214,7 +217,7 @@ private:
         lacks_holders_until_ = network_.time() + kReplyWaitMax;
     }
     void boot_before_network() {
-        if (order_.max_running) return restart_in_turn();
+        if (is_limited_) return restart_in_turn();
         lacks_holders_until_ = Instant::max();
         const std::size_t host = any_host();
         stop(host);
@@ -279,7 +282,8 @@ private:
     Network& network_ = hosts_.network();
     LeaseWorkers workers_{hosts_};
     bool is_split_ = false;
-    host::QueueOrder order_{QueueHosts::kQueue, {"jobs/*"}};
+    api::QueueSettings settings_;
+    bool is_limited_ = false;
     Duration job_time_max_ = 15s;
     Duration sync_time_max_ = 5ms;
     Instant next_job_at_{};  // as the rate allows

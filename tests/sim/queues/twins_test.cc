@@ -165,7 +165,7 @@ TEST_CASE("a twin of a job that is cancelled at once does not wait for ever", "[
 struct FreedId {
     FreedId() {
         host::QueueOrder order{QueueHosts::kQueue, {"jobs/*"}};
-        order.is_keyed = is_keyed;
+        order.settings["keyed"] = is_keyed ? 1 : 0;
         order.holders.emplace();
         for (std::size_t host = 0; host < 3; ++host)
             order.holders->push_back(network.node(host).id);
