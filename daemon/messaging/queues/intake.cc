@@ -38,6 +38,7 @@ void OwnJobs::add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_ad
                   OnStored on_stored, Instant now) {
     const std::size_t size = bytes->size();
     batch.bytes = Bytes();
+    waiting_bytes_ += size;
     waiting_.push_back({batch.head, batch.uid, batch.jobs.size(), size, now, std::move(on_stored),
                         batch.has_lines(), size});
     for (const Holders::Holder& holder : holders_.all)
@@ -87,9 +88,11 @@ void OwnJobs::note_stored(const crypto::NodeId& holder, const StoredBatches& sto
     }
 }
 
-// The batches of a long pipeline take turns on a slow link, so none times out while others arrive.
+// The batches of a long pipeline share a slow link, so the first may take as long as all together.
 Instant OwnJobs::copy_due(const Waiting& waiting) const {
-    return std::max(waiting.since, progress_at_) + Replicator::time_to_acknowledge(waiting.size);
+    constexpr Duration kWaitMax = std::chrono::minutes(5);
+    return std::max(waiting.since, progress_at_) +
+           std::min(Replicator::time_to_acknowledge(waiting_bytes_), kWaitMax);
 }
 
 bool OwnJobs::is_copy_slow(Instant now) const {
@@ -176,6 +179,7 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         const bool is_unordered = first.has_lines && !is_settled(first);
         std::vector<JobId> duplicates = take_duplicates(first);
         drop_twins();
+        waiting_bytes_ -= first.size;
         waiting_.pop_front();
         const std::string problem =
             database_.is_failing() ? database_.problem() : "no disk has answered";
@@ -185,6 +189,7 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
 }
 
 void OwnJobs::give_up(const std::string& problem) {
+    waiting_bytes_ = 0;
     for (const Waiting& waiting : std::exchange(waiting_, {})) waiting.on_stored({0, problem});
 }
 

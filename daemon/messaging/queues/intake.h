@@ -22,7 +22,7 @@ struct JobCopies {
 // settled: see Completeness.
 class OwnJobs {
 public:
-    // For a holder that is alive and does not answer. A large batch gets more time, and the wait
+    // For a holder that is alive and does not answer. Large batches get more time, and the wait
     // begins anew whenever another batch is copied.
     static constexpr Duration kSecondCopyWaitMax = Replicator::kLagMax;
     static constexpr Duration kFirstCopyWaitMax = std::chrono::seconds(30);
@@ -94,6 +94,7 @@ private:
     std::deque<std::pair<JobId, std::uint64_t>> twins_;
     std::uint64_t uncounted_jobs_ = 0;
     std::uint64_t uncounted_bytes_ = 0;
+    std::size_t waiting_bytes_ = 0;  // of all batches in `waiting_`
     // The last settled batch, and the last that any holder has acknowledged with all before it.
     std::pair<std::uint64_t, std::uint64_t> progress_{};
     Instant progress_at_{};  // when either last rose, or a holder stored a waiting batch

@@ -35,9 +35,10 @@ void StoredBatches::add(const JobBatch& batch, JobStore& store) {
     }
 }
 
+// The pages for all holders share this host's link.
 Duration Replicator::time_to_acknowledge(std::size_t bytes) {
-    const std::chrono::seconds on_the_way(bytes / gossip::DeliverySnapshot::kRateMin);
-    return std::min<Duration>(kLagMax + on_the_way, kPatienceMax);
+    return kLagMax +
+           std::chrono::seconds(bytes * HolderChoice::kWanted / gossip::DeliverySnapshot::kRateMin);
 }
 
 void Replicator::Progress::follow(std::uint64_t acknowledged, std::uint64_t last_batch,

@@ -89,7 +89,7 @@ TEST_CASE("a retry is due after its delay, whichever clock is two minutes off", 
 }
 
 TEST_CASE("large jobs on a slow link get their second copy", "[sim][lagging]") {
-    const auto [mbit, count] = GENERATE(table<unsigned, int>({{10, 16}, {5, 4}}));
+    const auto [mbit, count] = GENERATE(table<unsigned, int>({{10, 16}, {5, 4}, {2, 4}}));
     const std::size_t publisher = GENERATE(0U, 3U);
     const bool is_keyed = GENERATE(false, true);
     CAPTURE(mbit, publisher, is_keyed);
