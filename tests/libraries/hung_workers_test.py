@@ -176,21 +176,50 @@ class InQueue(Jobs):
             with self.assertRaisesRegex(Refused, "one_by_one"):
                 worker.call("subscribe", topics=["jobs/*"], starts="later", **{self.kind: "work"})
 
+    def test_a_frozen_program_that_prefetches(self):
+        self.begin()
+        with self.host.api() as worker:
+            worker.call("subscribe", topics=["jobs/*"], limit=4, timeout=0.5, attempts=1, starts="in_order",
+                        **{self.kind: "work"})
+            self.publish("hang", "1", "2", "3")
+            self.await_counts(3, 0, 1)
+            self.take_elsewhere(3)
+
 
 class InGroup(InQueue):
     kind = "group"
 
 
 class Celery(Jobs):
-    def test_the_processes_of_the_pool_end_with_a_killed_worker(self):
+    def start_hung_worker(self):
+        """Returns a function that sends a task."""
         self.begin()
         self.start([sys.executable, "-m", "celery", "--quiet", "-A", "support.celery_app", "worker", "--queues", "work",
                     "--pool", "prefork", "--concurrency", "1", "--include", "libraries.celery_tasks",
                     "--without-mingle"])
         app = self.enterContext(celery.Celery(broker=f"hearsay://{self.host.folder}/api",
                                               broker_transport_options={"prefix": "kombu"}))
-        app.send_task("wait_late", ("hang", str(self.gates / "hang")), queue="work", ignore_result=True)
+
+        def send(name):
+            app.send_task("wait_late", (name, str(self.gates / name)), queue="work", ignore_result=True)
+
+        send("hang")
         self.await_starts("hang")
+        return send
+
+    def test_prefetched_tasks_keep_their_attempts_when_the_worker_is_killed(self):
+        send = self.start_hung_worker()
+        self.host.call("queue.set", queue="work", attempts=1)
+        for name in "123":
+            send(name)
+        self.await_counts(0, 4, 0)
+        kill(self.process)
+        self.await_counts(3, 0, 1)
+        jobs = self.host.call("queue.jobs", queue="work")["jobs"]
+        self.assertEqual([job["attempts"] for job in jobs], [1, 0, 0, 0])
+
+    def test_the_processes_of_the_pool_end_with_a_killed_worker(self):
+        self.start_hung_worker()
 
         def living():
             found = []

@@ -167,8 +167,14 @@ class _Worker(_Feed["Job"]):
         """A loop that asks for a job while it has one runs both at once, or has dropped the first."""
         has_job = len(self._unsettled) > len(self._waiting)
         starts = "on_arrival" if has_job else "one_by_one"
-        if self._starts not in (starts, "on_arrival") and (has_job or self._request["limit"] > 1):
+        if self._starts not in (starts, "on_arrival", "in_order") and (has_job or self._request["limit"] > 1):
             self._starts = starts
+            self._tell_starts()
+
+    def _note_prefetching(self) -> None:
+        """The program's loop only passes its jobs on, to something that starts them when it has room."""
+        with self._lock:
+            self._starts = "in_order"
             self._tell_starts()
 
     def _tell_starts(self) -> None:

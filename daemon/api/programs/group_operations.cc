@@ -20,6 +20,7 @@ std::optional<JobStarts> starts_of(const SubscribeRequest& request) {
     if (request.starts == "in_places") return JobStarts::in_places;
     if (request.starts == "one_by_one") return JobStarts::one_by_one;
     if (request.starts == "on_arrival") return JobStarts::on_arrival;
+    if (request.starts == "in_order") return JobStarts::in_order;
     return std::nullopt;
 }
 
@@ -52,7 +53,7 @@ std::optional<ApiError> refuse_options(const SubscribeRequest& request, const Gr
         (*request.timeout <= Duration::zero() || *request.timeout > QueueGroups::kJobTimeMax))
         return bad_request(R"("timeout" is more than 0 seconds and at most 30 days)");
     if (request.starts && !starts_of(request))
-        return bad_request(R"("starts" is "in_places", "one_by_one" or "on_arrival")");
+        return bad_request(R"("starts" is "in_places", "one_by_one", "in_order" or "on_arrival")");
     if (request.attempts == 0) return bad_request(R"("attempts" is at least 1)");
     if (!is_job_time(request.grace)) return bad_request(R"("grace" is from 0 seconds to 30 days)");
     if (!is_job_time(request.cut_off_wait) || request.cut_off_word.value_or("forever") != "forever")

@@ -147,14 +147,18 @@ void Group::resume_after_restart(Now now) {
         });
 }
 
+// A job without a lease may have been granted, and never have reached a worker.
 void Group::take_from_failed_host(Job& job, Now now) {
     job.state.taken_from = job.state.holder;
-    job.state.is_orphaned = jobs_.is_durable() && (!job.lease || job.lease->is_last_attempt);
+    const bool is_spared =
+        jobs_.is_durable() && (!job.lease || job.lease->is_prefetched) && job.state.spare_attempt();
+    const auto why = is_spared ? JobTable::Return::prefetched : JobTable::Return::failed;
+    job.state.is_orphaned =
+        jobs_.is_durable() && !is_spared && (!job.lease || job.lease->is_last_attempt);
     if (job.lease && job.lease->grace_ms > 0)
-        jobs_.park(job, JobTable::Return::failed, std::chrono::milliseconds(job.lease->grace_ms),
-                   now);
+        jobs_.park(job, why, std::chrono::milliseconds(job.lease->grace_ms), now);
     else
-        jobs_.hand_back(job, JobTable::Return::failed, now);
+        jobs_.hand_back(job, why, now);
 }
 
 // ---- for operators ------------------------------------------------------------------------------

@@ -301,7 +301,10 @@ void JobTable::make_due(Job& job, Now now) {
 }
 
 void JobTable::resume(Job& job, Now now) {
-    decide(job, job.state.held_by(job.state.taken_from), now);
+    JobState state = job.state.held_by(job.state.taken_from);
+    // The attempt may have been given back when the job was taken.
+    state.attempts = std::max(state.attempts, job.lease ? job.lease->attempt : 1);
+    decide(job, state, now);
 }
 
 void JobTable::take_back(Job& job, Now now) {

@@ -17,6 +17,10 @@ constexpr std::uint8_t kHasOnlySuspects = 8;
 constexpr std::uint8_t kHasBatch = 1;
 constexpr std::uint8_t kHasState = 2;
 
+// The flags of a lease. A host of 0.6.0 takes either for the first.
+constexpr std::uint8_t kIsLastAttempt = 1;
+constexpr std::uint8_t kIsPrefetched = 2;
+
 // The flags of a state.
 constexpr std::uint8_t kIsRepeat = 1;
 constexpr unsigned kCrashesShift = 1;  // two bits
@@ -62,6 +66,12 @@ JobState JobState::held_by(MemberId member) const {
     state.was_parked = false;
     state.due_ms = state.taken_from = 0;
     return state;
+}
+
+bool JobState::spare_attempt() {
+    if (crashes >= 2) return false;
+    ++crashes;
+    return true;
 }
 
 JobState JobState::as_told() const {
@@ -122,7 +132,8 @@ void write_lease(ByteWriter& writer, const ToldLease& told) {
     write_short_text(writer, told.lease.worker);
     writer.u64(told.lease.since_ms);
     writer.u32(told.lease.attempt);
-    writer.u8(told.lease.is_last_attempt ? 1 : 0);
+    writer.u8(static_cast<std::uint8_t>((told.lease.is_last_attempt ? kIsLastAttempt : 0) |
+                                        (told.lease.is_prefetched ? kIsPrefetched : 0)));
     writer.u32(told.lease.grace_ms);
     writer.u64(told.lease.delayed_until_ms);
     writer.u32(told.parked_ms);
@@ -135,7 +146,9 @@ bool read_lease(ByteReader& reader, ToldLease& told) {
     told.lease.worker = error_line(text_of(reader.bytes(reader.u8())));
     told.lease.since_ms = std::min(reader.u64(), kNever);
     told.lease.attempt = reader.u32();
-    told.lease.is_last_attempt = reader.u8() != 0;
+    const std::uint8_t flags = reader.u8();
+    told.lease.is_last_attempt = (flags & kIsLastAttempt) != 0;
+    told.lease.is_prefetched = (flags & kIsPrefetched) != 0;
     told.lease.grace_ms = reader.u32();
     told.lease.delayed_until_ms = reader.u64();
     told.parked_ms = reader.u32();

@@ -55,6 +55,9 @@ struct JobState {
     // Both have the same version.
     JobState parked(std::uint64_t until_ms) const;
     JobState held_by(MemberId member) const;
+    // For an attempt that has ended by a crash, and may never have started. Returns whether it is
+    // given back. That is so twice, and then the job runs alone, which leaves no doubt.
+    bool spare_attempt();
     // What other hosts are told, which differs if the state is provisional.
     JobState as_told() const;
     // The booleans and `crashes`, in one byte.
@@ -90,6 +93,8 @@ struct JobLease {
     std::uint32_t grace_ms = 0;  // for which the job is parked if its host fails
     // The job was parked and resumed, so databases count it as delayed until then.
     std::uint64_t delayed_until_ms = 0;
+    bool is_prefetched =
+        false;  // it was handed over behind another job, so it may not have started
 
     bool operator==(const JobLease&) const = default;
 };

@@ -48,7 +48,9 @@ bool is_held_by_later_run(const JobState& state, const JobLease& lease, WallTime
 }
 
 SavedLease saved_lease(const Job& job, std::uint32_t user, std::uint32_t worker, WallTime now) {
-    const JobState state = after_crash(job.state, now);
+    JobState state = after_crash(job.state, now);
+    if (job.state.status == JobStatus::held && job.lease->is_prefetched && state.spare_attempt())
+        --state.attempts;
     const auto left_ms = std::min<std::uint64_t>(state.due_ms - now.ms, UINT32_MAX);
     return {{job.id, state, *job.lease, static_cast<std::uint32_t>(left_ms)},
             {.topic = job.message.topic, .is_sealed = job.message.is_sealed},
@@ -72,9 +74,8 @@ bool Workers::Worker::is_hung() const {
     return unanswered.size() >= (options.starts == JobStarts::one_by_one ? 1 : options.limit);
 }
 
-std::uint64_t Workers::Worker::last_started_turn() const {
+std::uint64_t Workers::Worker::first_turn() const {
     std::uint64_t turn = UINT64_MAX;
-    if (options.starts != JobStarts::one_by_one) return turn;
     for (const auto& [id, lease] : leases) turn = std::min(turn, lease.turn);
     for (const auto& [id, lease] : unanswered) turn = std::min(turn, lease.turn);
     return turn;
@@ -189,10 +190,10 @@ void Workers::drain(WorkerPort& port) {
 void Workers::remove(WorkerPort& port, Now now) {
     drain(port);
     Worker& worker = at(port);
-    const std::uint64_t last_started = worker.last_started_turn();
+    const std::uint64_t first_turn = worker.first_turn();
     for (const auto& [id, lease] : worker.leases)
-        end_lease(worker, id, lease.turn > last_started ? Return::prefetched : Return::crashed, now,
-                  {.error = "its worker ended before it had confirmed it"});
+        end_lease(worker, id, judge_end(worker, id, lease.turn == first_turn, Return::crashed, now),
+                  now, {.error = "its worker ended before it had confirmed it"});
     std::erase_if(workers_, [&](const Worker& one) { return one.port == &port; });
 }
 
@@ -351,10 +352,25 @@ Workers::Places Workers::places_of(const WorkerPort& port) const {
     if (worker == workers_.end()) return {};
     Places places{.taken = jobs_of(port), .is_hung = worker->is_hung()};
     for (const auto& [id, lease] : worker->unanswered) places.taken.add(lease.since);
-    const std::uint64_t last_started = worker->last_started_turn();
+    if (worker->options.starts != JobStarts::one_by_one) return places;
+    const std::uint64_t first_turn = worker->first_turn();
     for (const auto& [id, lease] : worker->leases)
-        if (lease.turn > last_started) ++places.prefetched;
+        if (lease.turn > first_turn) ++places.prefetched;
     return places;
+}
+
+// A loop that takes jobs on arrival answers the recall of those that it has not taken, unless it
+// has crashed.
+Return Workers::judge_end(const Worker& worker, const JobId& id, bool is_first, Return why,
+                          Now now) {
+    const JobStarts starts = worker.options.starts;
+    if (is_first || starts == JobStarts::in_places ||
+        (starts == JobStarts::on_arrival && why == Return::timed_out))
+        return why;
+    if (starts == JobStarts::one_by_one) return Return::prefetched;
+    parked_.hold(id, now);
+    Job* const job = jobs_.find(id);
+    return job != nullptr && is_own(*job) && job->state.spare_attempt() ? Return::prefetched : why;
 }
 
 void Workers::note_end(Worker& worker, const JobId& id, const Job* job) {
@@ -426,7 +442,7 @@ void Workers::end_overdue(Worker& worker, Now now) {
         std::erase_if(worker.overdue,
                       [&](const auto& late) { return jobs_.find(late.first) == nullptr; });
     const WorkerOptions& options = worker.options;
-    const std::uint64_t last_started = worker.last_started_turn();
+    const std::uint64_t first_turn = worker.first_turn();
     for (auto entry = worker.leases.begin(); entry != worker.leases.end();) {
         const JobId id = entry->first;
         Lease& lease = (entry++)->second;
@@ -446,8 +462,9 @@ void Workers::end_overdue(Worker& worker, Now now) {
                                  : now.monotonic + time_for(options, job->state.attempts + 1);
         if (options.starts != JobStarts::on_arrival) worker.unanswered.emplace(id, lease);
         if (has_rivals()) worker.rests_until = now.monotonic + options.timeout;
-        end_lease(worker, id, lease.turn > last_started ? Return::prefetched : Return::timed_out,
-                  now, {.error = "it was not confirmed in time"});
+        end_lease(worker, id,
+                  judge_end(worker, id, lease.turn == first_turn, Return::timed_out, now), now,
+                  {.error = "it was not confirmed in time"});
         worker.leases.erase(id);
     }
 }
@@ -595,10 +612,12 @@ void Workers::begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now n
     worker.first_deadline = std::min(worker.first_deadline, deadline);
     if (!jobs_.is_durable()) return;
     auto& last = worker.last_lease;
-    if (!last || last->since_ms != now.wall.ms || last->attempt != attempt)
+    const bool is_prefetched = options.starts != JobStarts::in_places && worker.leases.size() > 1;
+    if (!last || last->since_ms != now.wall.ms || last->attempt != attempt ||
+        last->is_prefetched != is_prefetched)
         last = std::make_shared<const JobLease>(
             JobLease{host_, options.name, now.wall.ms, attempt, attempt >= attempts_of(worker),
-                     static_cast<std::uint32_t>(whole_ms(options.grace))});
+                     static_cast<std::uint32_t>(whole_ms(options.grace)), 0, is_prefetched});
     job.lease = last;
     job.is_lease_told = job.is_lease_saved = false;
     if (last->grace_ms > 0) jobs_.untold_leases.insert(job.id);

@@ -11,6 +11,7 @@ namespace hearsay::host {
 enum class JobStarts : std::uint8_t {
     in_places,   // up to its limit at once
     one_by_one,  // each when it has answered for all earlier ones
+    in_order,    // the oldest at once, and the others whenever it has room for them
     on_arrival,  // at once, however many it has not answered for
 };
 
@@ -216,8 +217,8 @@ private:
 
         bool has_risky_job() const { return alone && leases.contains(*alone); }
         bool is_hung() const;
-        // The jobs with a later turn are known to wait behind another.
-        std::uint64_t last_started_turn() const;
+        // Of the oldest job for which it has not answered.
+        std::uint64_t first_turn() const;
         // Its leased and overdue jobs within that range.
         std::vector<JobId> jobs_within(const JobRange& jobs) const;
     };
@@ -237,6 +238,10 @@ private:
                     Now now);
     static void count_end(const Worker& worker, const Job* job, WorkEnd::Outcome outcome,
                           std::string_view error, Instant now);
+    // Returns how a job goes back from a worker that has crashed or has let it time out. `why` is
+    // that cause, and holds if the job has started.
+    JobTable::Return judge_end(const Worker& worker, const JobId& id, bool is_first,
+                               JobTable::Return why, Now now);
     void note_end(Worker& worker, const JobId& id, const Job* job);
     void fail(Worker& worker, Job& job, JobTable::Return why, const JobRelease& how, Now now);
     void end_lease(Worker& worker, const JobId& id, JobTable::Return why, Now now,

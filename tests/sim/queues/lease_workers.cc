@@ -79,7 +79,8 @@ void LeaseWorkers::connect(Worker& worker, Daemon& daemon) {
                                                .grace = worker.grace,
                                                .cut_off_wait = worker.cut_off_wait,
                                                .worker_name = "tester",
-                                               .on_cancel = on_cancel},
+                                               .on_cancel = on_cancel,
+                                               .starts = worker.tells},
                                               *worker.connection)) {
         worker.connection.reset();
         return daemon.wake();

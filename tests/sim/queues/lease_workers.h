@@ -21,6 +21,7 @@ public:
         bool is_draining = false;
         bool is_dead = false;
         std::vector<std::string> topics{};  // none: all of the queue
+        std::optional<host::JobStarts> tells{};  // how it starts its jobs
 
         struct Running {
             std::size_t number = 0;

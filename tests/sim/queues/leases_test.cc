@@ -290,6 +290,38 @@ TEST_CASE("a worker with fewer attempts fails no job that it has not run", "[sim
     CHECK(scene.workers.count_done() == 50);
 }
 
+TEST_CASE("a prefetched job keeps its attempt when its worker or its host fails", "[sim][leases]") {
+    using enum host::JobStarts;
+    const host::JobStarts tells = GENERATE(one_by_one, in_order, on_arrival);
+    const bool host_fails = GENERATE(true, false);
+    CAPTURE(tells, host_fails);
+    LeaseScene scene(2);
+    auto& first = scene.workers.add(
+        {.host = 1, .limit = 4, .runs_at_once = 1, .attempts = 1, .tells = tells});
+    scene.publish(4, 3s);
+    REQUIRE(scene.starts_after(2s) == 1);
+    host_fails ? scene.network.kill(1) : scene.workers.kill(first);
+    scene.workers.add({.limit = 4, .attempts = 1});
+    scene.network.run_for(30s);
+    CHECK(scene.workers.count_done() == 3);
+    CHECK(scene.hosts.stored(0).failed == 1);
+}
+
+TEST_CASE("a job that kills its workers from behind another uses up its attempts",
+          "[sim][leases]") {
+    LeaseScene scene(1);
+    scene.publish(2, 1h);
+    for (int kills = 0; kills < 10; ++kills) {
+        auto& worker =
+            scene.workers.add({.limit = 4, .attempts = 5, .tells = host::JobStarts::in_order});
+        scene.network.run_for(40s);
+        scene.workers.kill(worker);
+    }
+    scene.network.run_for(1s);
+    CHECK(scene.hosts.stored(0).failed == 2);
+    for (const QueueHosts::Job& job : scene.hosts.jobs) CHECK(job.starts.size() <= 5 + 2);
+}
+
 TEST_CASE("each host fetches about the jobs that it runs", "[sim][leases]") {
     constexpr std::size_t kJobs = 60;
     constexpr std::size_t kSize = 50'000;
