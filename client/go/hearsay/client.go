@@ -32,6 +32,9 @@ type Options struct {
 	// Name identifies the program in `hearsay clients` and the web console. It is optional, and has
 	// at most 64 bytes without control characters.
 	Name string
+	// BufferJobs keeps Post from waiting for jobs, which is much faster. The program then has to
+	// call Flush or Close on every path to its end, or it loses jobs without an error.
+	BufferJobs bool
 }
 
 // Client talks to one daemon.

@@ -15,6 +15,8 @@ const (
 	// Post waits while so many messages or bytes are waiting. One and a half times as many can be under way.
 	postedMax      = 8 * batchMax
 	postedBytesMax = 4 << 20
+	// Post remembers of so many topics that no queue has them.
+	plainTopicsMax = 1024
 	// Close waits so long for the daemon to answer for the posted messages.
 	closeWait = 30 * time.Second
 )
@@ -35,6 +37,10 @@ func (e *PostError) Unwrap() error { return e.Err }
 // Post is like Publish, but copies the message into a buffer and returns. It is sent at once in the
 // background, together with others and in order, also before that of a later Publish. Post waits
 // only while 8,192 messages or 4 MiB are waiting.
+//
+// A Go program ends without telling its libraries, and must not lose jobs by that. So Post waits
+// for the daemon's answer until it knows that no durable queue has the topic: for the first message
+// on a topic, and for every job. Options.BufferJobs turns that off.
 //
 // What goes wrong later is returned as a *PostError by Flush or Close. Call one of them before the
 // program ends, or the last messages are lost. So that a loop does not go on losing messages, the
@@ -62,6 +68,12 @@ func (c *Client) Post(ctx context.Context, topic string, payload []byte, options
 	if o.posted++; !o.isSending {
 		o.isSending = true
 		go c.sendPosted()
+	}
+	if !c.options.BufferJobs && o.mayBeJob(topic) {
+		posted := o.posted
+		if err := o.await(ctx, func() bool { return o.answered >= posted }); err != nil {
+			return &PostError{1, err}
+		}
 	}
 	if !o.hasNewFailure {
 		return nil
@@ -98,6 +110,31 @@ type outbox struct {
 	failure              *PostError
 	hasNewFailure        bool          // the failure counts messages of which no Post has told
 	changed              chan struct{} // nil unless somebody waits
+
+	plainTopics map[string]bool // on which the daemon's last answer has shown no queue
+	hasJobs     bool            // it has shown one on some topic
+}
+
+// mayBeJob needs the mutex. A program with a topic for each message, and no jobs, stops waiting.
+func (o *outbox) mayBeJob(topic string) bool {
+	return !o.plainTopics[topic] && (o.hasJobs || len(o.plainTopics) < plainTopicsMax)
+}
+
+// noteTopic learns from the reply to a batch whether a durable queue has its topic.
+func (o *outbox) noteTopic(topic string, f *frame) {
+	var reply struct{ Copies int }
+	isJob := f.decode(&reply) == nil && reply.Copies > 0 || f.Error != nil && f.Error.Code == "queue_full"
+	o.mutex.Lock()
+	defer o.mutex.Unlock()
+	if isJob {
+		o.hasJobs = true
+		delete(o.plainTopics, topic)
+	} else if f.Error == nil && len(o.plainTopics) < plainTopicsMax {
+		if o.plainTopics == nil {
+			o.plainTopics = map[string]bool{}
+		}
+		o.plainTopics[topic] = true
+	}
 }
 
 // batch is messages in a row with one topic and the same options, which share a request.
@@ -236,6 +273,7 @@ func (c *Client) sendBatches(batches []*batch) []*batch {
 		}
 		failed := len(b.sizes)
 		if err == nil {
+			c.outbox.noteTopic(b.topic, reply)
 			failed, err = c.countFailed(failed, reply)
 		} else {
 			err = c.explain(c.ctx, err)

@@ -16,7 +16,7 @@ import (
 // postsTo returns a client whose publishing connection leads to a mock, and each of its requests.
 func postsTo(t *testing.T) (*Client, net.Conn, <-chan mockRequest) {
 	near, far := net.Pipe()
-	c := &Client{options: Options{Logger: log.New(io.Discard, "", 0)}, publishing: newLane()}
+	c := &Client{options: Options{Logger: log.New(io.Discard, "", 0), BufferJobs: true}, publishing: newLane()}
 	c.ctx, c.close = context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(c.close)
 	c.publishing.current.Store(newMux(newConn(c.ctx, near, 1<<10)))
@@ -90,6 +90,25 @@ func TestTheNextPostReportsAFailureAndSoDoesFlush(t *testing.T) {
 	(<-requests).answer(daemon, `"ok":true`)
 	if err := c.Flush(c.ctx); !errors.As(err, &failure) || failure.Count != 2 {
 		t.Fatal(err)
+	}
+}
+
+func TestPostWaitsUnlessItKnowsThatNoQueueHasTheTopic(t *testing.T) {
+	c, daemon, requests := postsTo(t)
+	c.options.BufferJobs = false
+	ended, cancel := context.WithCancel(c.ctx)
+	cancel()
+	for step, want := range []struct {
+		waits  bool
+		answer string
+	}{{true, `"ok":true`}, {false, `"ok":true,"copies":2`}, {true, `"ok":true,"copies":2`}, {true, `"ok":true`}} {
+		if err := c.Post(ended, "t", nil, nil); errors.Is(err, context.Canceled) != want.waits {
+			t.Fatal(step, err)
+		}
+		(<-requests).answer(daemon, want.answer)
+		if err := c.Flush(c.ctx); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -26,7 +26,12 @@ GO_PROGRAM = f"""package main
 import ("context"; "log"; "os"; "{GO_MODULE}/hearsay")
 func main() {{
     client, err := hearsay.Connect(context.Background(), nil)
-    if err == nil {{ _, err = client.Enqueue(context.Background(), os.Args[1], "", []byte("1"), nil) }}
+    for i := 0; len(os.Args) > 2 && i < 30 && err == nil; i++ {{
+        err = client.Post(context.Background(), os.Args[2], nil, nil)
+    }}
+    if err == nil && len(os.Args) == 2 {{
+        _, err = client.Enqueue(context.Background(), os.Args[1], "", []byte("1"), nil)
+    }}
     if err != nil {{ log.Fatal(err) }}
 }}"""
 # Each adds the job "1" to the queue whose name follows.
@@ -118,7 +123,8 @@ class NamedQueues(Case):
             a.command("queue", "create", name, *patterns, check=True)
             if name in ("work", "one"):
                 a.command("enqueue", name, "1", check=True)
-        self.assert_refused([a.command("enqueue", name, "1") for name in ("mail", "one")], "--topic")
+        self.assert_refused([a.command("enqueue", "mail", "1")], "--topic")
+        self.assert_refused(enqueue_with_each(a, "one"), "would also run in the queue twin")
         self.assert_refused([a.command("enqueue", "mail", "1", "--topic", "jobs/a")], "takes only")
         a.command("enqueue", "mail", "1", "--topic", "send", check=True)
         self.assertEqual([topics_in(a, name) for name in ("work", "one", "mail", "twin")],
@@ -228,6 +234,13 @@ class FullQueues(Case):
                 a.call("queue.purge", queue="work")
                 eventually(lambda: count_on(a, "waiting") == 0 and not queue_on(a)["full"], "room")
                 self.assert_accepted([run(a, *CPP, ending, "news")])
+
+    @machine.needs("go")
+    def test_a_program_in_go_that_posts_jobs_and_ends_has_stored_them_or_fails(self):
+        a, = self.queue_network("a", max_jobs=50)
+        self.assert_accepted([run(a, *LIBRARIES["go"], "post", "jobs/a")])
+        self.assertEqual(len(topics_in(a, "work")), 30)
+        self.assert_refused([run(a, *LIBRARIES["go"], "post", "jobs/a")], "is full")
 
     def test_a_call_for_many_in_cpp_throws_if_some_are_refused(self):
         a, = self.queue_network("a", max_jobs=21)

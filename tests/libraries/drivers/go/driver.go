@@ -341,7 +341,7 @@ func (d *driver) obey(words []string) (said string, err error) {
 }
 
 func main() {
-	client, err := hearsay.Connect(context.Background(), nil)
+	client, err := hearsay.Connect(context.Background(), &hearsay.Options{BufferJobs: true})
 	if err != nil {
 		log.Fatal(err)
 	}
