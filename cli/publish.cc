@@ -15,6 +15,7 @@
 #include "api/json/reader.h"
 #include "api/status.h"
 #include "base/utf8.h"
+#include "cli/queue_views.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/lines.h"
 #include "cli/shared/recipients.h"
@@ -338,6 +339,7 @@ void publish_lines(const Globals& globals, PublishOptions options) {
     else if (has_failed && published > 0)
         advise("hearsay: no further input was read, since a line was refused\n");
     refused += text.too_long();
+    if (options.queue && published + refused == 0) find_queue(visit, *options.queue);
     if (reason.empty()) reason = "longer than 1048576 bytes (1 MiB)";
     Json sent{{"schema", 1}, {"accepted", published}, {"refused", refused}};
     if (published > 0) tell_reach(visit.client(), options, sent);
@@ -351,6 +353,7 @@ void publish_lines(const Globals& globals, PublishOptions options) {
 
 void print_audience(const Globals& globals, const PublishOptions& options) {
     Visit visit(globals);
+    if (options.queue) find_queue(visit, *options.queue);
     print_selection(visit,
                     options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
                     options.is_json, is_to_be_kept(options));
@@ -412,7 +415,7 @@ void add_publish(CLI::App& app, Globals& globals) {
                 "Let hosts that missed the message fetch it for this long, 1s to 30d; above 1h, "
                 "every host stores it on disk (default: flood.lifetime)");
     verb.add_option("--queue", options->queue,
-                    "Fail unless the durable queue NAME stores the message as a job")
+                    "Fail unless the durable queue NAME, and no other, stores the message as a job")
         ->type_name("NAME");
 }
 

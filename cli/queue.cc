@@ -13,7 +13,6 @@
 #include "cli/verbs.h"
 #include "client/handle.h"
 #include "config/queue_options.h"
-#include "config/text/glob.h"
 
 namespace hearsay::client {
 namespace {
@@ -125,23 +124,14 @@ void create_queue(const Globals& globals, const QueueOptions& options) {
     if (options.is_json) print_json(reply);
 }
 
-// Any stray word is a pattern, as "off" in `queue set mail --keyed off`. The messages on a dropped
-// pattern would still be accepted, and be lost instead of becoming jobs.
-void refuse_dropping_patterns(Visit& visit, const QueueOptions& options) {
-    const std::vector<api::Queue> queues = visit.ask<api::Queues>().queues;
-    const auto queue = std::ranges::find(queues, options.queue, &api::Queue::name);
-    if (queue == queues.end()) return;  // the daemon refuses that
-    api::Texts dropped = queue->topics;
-    std::erase_if(dropped, [&](const std::string& present) {
-        return std::ranges::any_of(options.topics, [&](const std::string& wanted) {
-            return config::glob_covers(wanted, present);
-        });
-    });
-    if (dropped.empty()) return;
-    throw Stop{kExitRefused,
-               printable("nothing was set: the queue would take " + all_of(options.topics) +
-                         " in the place of " + all_of(dropped) +
-                         ". To replace its topics, run this again with --yes")};
+// A daemon of 0.6.0 refuses the key "force", and does without it what the key allows.
+Json ask_forced(Visit& visit, const char* op, const Json& request) try {
+    Json forced = request;
+    forced["force"] = true;
+    return visit.ask(op, forced);
+} catch (const Stop&) {
+    if (visit.client().last_code() != "bad_request") throw;
+    return visit.ask(op, request);
 }
 
 void set_queue(const Globals& globals, const QueueOptions& options) {
@@ -150,8 +140,8 @@ void set_queue(const Globals& globals, const QueueOptions& options) {
         throw Stop{kExitUsage,
                    "nothing to set: give patterns, or an option of `hearsay queue set --help`"};
     Visit visit(globals);
-    if (!options.topics.empty() && !options.is_sure) refuse_dropping_patterns(visit, options);
-    const Json reply = visit.ask("queue.set", request);
+    const Json reply =
+        options.is_sure ? ask_forced(visit, "queue.set", request) : visit.ask("queue.set", request);
     if (options.is_json) print_json(reply);
 }
 
@@ -177,32 +167,23 @@ void release_jobs(const Globals& globals, const QueueOptions& options) {
         printable(options.queue).c_str());
 }
 
-// A holder is asked, as the counts of `queues` are up to two seconds old. It cannot speak for one
-// that is offline, which may have accepted jobs while this one was away.
-void refuse_unless_empty(Visit& visit, const QueueOptions& options) {
-    const std::string again = "; to delete the queue with its jobs, run this again with --yes";
-    const std::string name = printable(options.queue);
-    api::QueueJobs first;
+// The daemon refuses to delete jobs, but one of 0.6.0 would do it.
+Json delete_if_empty(Visit& visit, const std::string& name) {
     try {
-        first = visit.ask<api::QueueJobs>({{"queue", options.queue}, {"limit", 1}});
-    } catch (const Stop& stop) {
-        if (visit.client().last_code() != "no_holder") throw;
-        throw Stop{kExitRefused, stop.text + again};
+        return visit.ask("queue.delete", {{"queue", name}, {"force", false}});
+    } catch (const Stop&) {
+        if (visit.client().last_code() != "bad_request") throw;
     }
-    if (!first.jobs.empty())
-        throw Stop{kExitRefused, name + " has jobs that are not done, which `hearsay queue show " +
-                                     name + "` lists" + again};
-    const std::vector<api::QueueHolder> holders = find_queue(visit, options.queue).holders;
-    const auto offline = std::ranges::find(holders, "offline", &api::QueueHolder::state);
-    if (offline != holders.end())
-        throw Stop{kExitRefused, "the holder " + printable(offline->label) +
-                                     " is offline, and may have jobs of " + name + again};
+    if (!visit.ask<api::QueueJobs>({{"queue", name}, {"limit", 1}}).jobs.empty())
+        throw Stop{kExitRefused, printable(name) + " has jobs; to delete them too, add --yes"};
+    return visit.ask("queue.delete", {{"queue", name}});
 }
 
 void delete_queue(const Globals& globals, const QueueOptions& options) {
     Visit visit(globals);
-    if (!options.is_sure) refuse_unless_empty(visit, options);
-    const Json reply = visit.ask("queue.delete", {{"queue", options.queue}});
+    const Json request{{"queue", options.queue}};
+    const Json reply = options.is_sure ? ask_forced(visit, "queue.delete", request)
+                                       : delete_if_empty(visit, options.queue);
     if (options.is_json) print_json(reply);
 }
 
@@ -287,8 +268,11 @@ void change_jobs(const Globals& globals, const QueueOptions& options, const char
     if (options.stops)
         return advise("Not in the queue: " + rest +
                       ". A worker that still runs one is told to stop.\n");
-    throw Stop{kExitRefused, "nothing was changed for " + rest + "; see `hearsay queue show " +
-                                 printable(options.queue) + "`"};
+    const bool keeps_delays = std::string_view(op) == "queue.retry" && !options.is_now;
+    throw Stop{kExitRefused,
+               "nothing was changed for " + rest + "; see `hearsay queue show " +
+                   printable(options.queue) + "`" +
+                   (keeps_delays ? ". Only --now starts a job before its --delay is over" : "")};
 }
 
 void retry_jobs(const Globals& globals, const QueueOptions& options) {
@@ -506,7 +490,7 @@ void add_queue(CLI::App& app, Globals& globals) {
         "Run the failed jobs with this key again");
     retrying.app.add_flag(
         "--now", retrying.options.is_now,
-        "Also run the delayed jobs that wait for their next attempt, without that wait");
+        "Also run the jobs that wait for their next attempt, and named jobs that have a --delay");
     const QueueVerb releasing =
         add("release", "Let the jobs of a banned host run", release_jobs).named();
     releasing.app

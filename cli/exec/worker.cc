@@ -1,5 +1,6 @@
 #include "cli/exec/worker.h"
 
+#include <csignal>
 #include <cstdio>
 #include <memory>
 
@@ -27,6 +28,11 @@ std::optional<hearsay_item> next_item(Visit& visit) {
 
 void leave_group(Visit& visit) {
     visit.use([](Client& client) { client.leave_group(); });
+}
+
+bool is_output_gone() {
+    pollfd reader = output_reader();
+    return poll(&reader, 1, 0) > 0 && has_gone(reader);
 }
 
 // The last line of a stream that is not blank, or how it begins.
@@ -65,6 +71,8 @@ os::Job command_for(const hearsay_item& item, HeldJobs& held, int final_exit_cod
         };
     job.on_end = [&held, id = std::string(item.id), said, final_exit_code](const os::JobEnd& end) {
         using enum HeldJobs::Outcome;
+        // What the command has printed may be lost, so the job stays open until this worker ends.
+        if (is_output_gone()) return;
         const auto failure = end.has_exited_with(final_exit_code) ? failed_permanently : failed;
         held.end(id, end.failure.empty() ? done : failure,
                  platform::job_error_text(end.failure, printable(said->text())));
@@ -92,6 +100,7 @@ void run_for_jobs(Visit& visit, ExecOptions options, const ListenLimits& limits,
                 tell_of_job("finishing the running jobs; a second signal stops them");
             continue;
         }
+        if (is_output_gone()) throw Stop{os::kExitBySignal + SIGPIPE, ""};
         if ((is_signalled || is_reached(limits, seen)) && !std::exchange(has_left, true))
             leave_group(visit);
         held.advance();

@@ -363,6 +363,8 @@ export interface QueueOptions extends Abortable {
 export interface QueueSettings extends Pick<QueueOptions, Exclude<keyof QueueOptions, "sinceMs">> {
   /** They replace those that the queue has. */
   topics?: string | string[];
+  /** Lets `topics` drop a pattern, which is otherwise the error `needs_force`. */
+  force?: boolean;
   /** It takes the place of the workers' own; 0 lets them decide again. */
   attempts?: number;
 }
@@ -416,13 +418,14 @@ export interface Queues {
   list(options?: Abortable): Promise<Queue[]>;
   /** Creates a queue. One that exists is left alone; with other topics or options, that is the error `queue_exists`. */
   create(queue: string, topics?: string | string[], options?: QueueOptions): Promise<void>;
+  create(queue: string, options: QueueOptions): Promise<void>;
   /** Changes a queue. */
   set(queue: string, settings: QueueSettings): Promise<void>;
   /** Keeps further jobs from starting, also over restarts. Publishing goes on. */
   pause(queue: string, options?: Abortable): Promise<void>;
   resume(queue: string, options?: Abortable): Promise<void>;
-  /** Deletes a queue that has no workers, with its jobs. */
-  delete(queue: string, options?: Abortable): Promise<void>;
+  /** Deletes a queue that has no workers. If it may have jobs, that needs `force`, or the error is `needs_force`. */
+  delete(queue: string, options?: Abortable & { force?: boolean }): Promise<void>;
   /** With `next`, there are more. */
   jobs(queue: string, options?: JobsOptions): Promise<{ jobs: StoredJob[]; next?: string }>;
   /** The payload is null if this user may not read it. */

@@ -11,7 +11,7 @@ const TYPES = {
   cutOffWaitMs: "number", delayMs: "number", graceMs: "number", headers: "object or array", heartbeatInterval: "number",
   heartbeatTimeout: "number", holders: "array", hosts: "number", jobId: "string", jobKey: "string", keyed: "boolean",
   lifetimeMs: "number", limit: "number", maxBytes: "number", maxJobs: "number", maxRate: "number", maxRunning: "number",
-  name: "string", now: "boolean", onGap: "function", onWarning: "function",
+  force: "boolean", name: "string", now: "boolean", onGap: "function", onWarning: "function",
   ordered: "boolean", restartWaitMs: "number", retry: "boolean", retryDelayMs: "number", runMaxMs: "number",
   sealed: "boolean", signal: "object", sinceMs: "number", socket: "string", startWaitMs: "number", state: "string",
   stop: "boolean", timeoutMs: "number", to: "string or array", topic: "string", topics: "string or array",

@@ -45,21 +45,27 @@ function queuesOf(client, context, publish) {
       return { id: message, copies, duplicate };
     },
     list: async (options) => (await client.call("queues", {}, options)).queues,
-    async create(queue, topics, options = {}) {
+    /** @param {string} queue @param {any[]} rest */
+    async create(queue, ...rest) {
+      const hasTopics = rest.length > 1 || typeof rest[0] !== "object" || Array.isArray(rest[0]);
+      const [topics, options = {}] = hasTopics ? rest : [undefined, rest[0] ?? {}];
       checkOptions(options, ...SHARED_SETTINGS, "sinceMs", "signal");
       const { sinceMs, signal } = options;
       const keys = { ...sharedKeysOf(options), since: seconds(sinceMs) };
       await client.call("queue.create", { queue, topics: topics && [topics].flat(), ...keys }, { signal });
     },
     async set(queue, settings) {
-      checkOptions(settings, "topics", "attempts", ...SHARED_SETTINGS, "signal");
+      checkOptions(settings, "topics", "attempts", ...SHARED_SETTINGS, "force", "signal");
       const { topics, attempts, signal } = settings;
       const keys = { topics: topics && [topics].flat(), attempts, ...sharedKeysOf(settings) };
-      await client.call("queue.set", { queue, ...keys }, { signal });
+      await client.call("queue.set", { queue, ...keys, force: settings.force || undefined }, { signal });
     },
     pause: async (queue, options) => void await client.call("queue.pause", { queue }, options),
     resume: async (queue, options) => void await client.call("queue.resume", { queue }, options),
-    delete: async (queue, options) => void await client.call("queue.delete", { queue }, options),
+    async delete(queue, options = {}) {
+      checkOptions(options, "force", "signal");
+      await client.call("queue.delete", { queue, force: options.force || undefined }, { signal: options.signal });
+    },
     async jobs(queue, options = {}) {
       checkOptions(options, "state", "limit", "after", "signal");
       const { signal, ...keys } = options;

@@ -1,5 +1,6 @@
 #include "daemon/job_store/job_twins.h"
 
+#include <algorithm>
 #include <tuple>
 
 namespace hearsay::host {
@@ -63,8 +64,12 @@ bool JobTwins::has_earlier(ByteView key, std::uint64_t batch, std::uint64_t inde
 }
 
 bool JobTwins::admit(const JobBatch& batch, const StoredJob& job, std::uint64_t read_to) {
-    if (wins(batch, job, read_to)) return true;
-    note_loser(*job.key, batch.head, job.index);
+    // A twin on a former topic was published before the patterns changed, so it is the older.
+    const auto former = std::ranges::find_if(job.former_keys, [&](const crypto::Uid& key) {
+        return role_ != TwinRole::abstaining && first_with(key);
+    });
+    if (former == job.former_keys.end() && wins(batch, job, read_to)) return true;
+    note_loser(former == job.former_keys.end() ? *job.key : *former, batch.head, job.index);
     return false;
 }
 

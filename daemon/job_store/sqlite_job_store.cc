@@ -265,8 +265,11 @@ void SqliteJobStore::drop_twin(const JobId& id) {
 }
 
 bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
-    if (const auto used_ms = key_used_at(*job.key);
-        used_ms && are_twins(*used_ms, batch.created_ms)) {
+    const auto is_used = [&](const crypto::Uid& key) {
+        const auto used_ms = key_used_at(key);
+        return used_ms && are_twins(*used_ms, batch.created_ms);
+    };
+    if (is_used(*job.key) || std::ranges::any_of(job.former_keys, is_used)) {
         note_done(done_range_of(batch.head, job.index, job.index, now_ms_));
         return true;
     }
@@ -276,8 +279,13 @@ bool SqliteJobStore::is_duplicate(const JobBatch& batch, const StoredJob& job) {
 bool SqliteJobStore::is_twin(const JobBatch& batch, const StoredJob& job) {
     if (!job.key) return false;
     if (const auto open = job_with_key(*job.key)) return *open != JobId{batch.uid, job.index};
-    const auto used_ms = key_used_at(*job.key);
-    return used_ms && *used_ms != batch.created_ms && are_twins(*used_ms, batch.created_ms);
+    const auto is_used = [&](const crypto::Uid& key) {
+        const auto used_ms = key_used_at(key);
+        return used_ms && *used_ms != batch.created_ms && are_twins(*used_ms, batch.created_ms);
+    };
+    return is_used(*job.key) || std::ranges::any_of(job.former_keys, [&](const crypto::Uid& key) {
+               return job_with_key(key) || is_used(key);
+           });
 }
 
 JobStore::Chosen SqliteJobStore::choose(const UndecidedJobs& jobs) {
@@ -745,7 +753,8 @@ StoreStatus SqliteJobStore::status() {
             last_choice_,
             lines_.exist(),
             lines_.highest_stamp(),
-            lines_.has_followers()};
+            lines_.has_followers(),
+            database_.number("SELECT ifnull(max(number), 0) FROM batches").value_or(0)};
 }
 
 // ---- what time asks of a database ---------------------------------------------------------------

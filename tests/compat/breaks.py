@@ -16,6 +16,8 @@ CHANGED_ANSWERS = (
     '"queue.find refused: needs_topic" is now "queue.find"',
     # A tag that matches no host is now a `mistake`.
     "select: the field warnings (list) is gone")
+# The keys that an upgrade step adds to the requests of that conversation. Empty it when the next release is recorded.
+ADDED_KEYS = {"queue.delete": {"force": True}}
 # The comments of the packaged hearsay.toml have changed with the defaults. Reset it when the next release is recorded.
 HAS_NEW_PACKAGED_COMMENTS = True
 # Subcommands. Empty it when the next release is recorded.

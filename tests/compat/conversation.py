@@ -28,7 +28,7 @@ import subprocess
 import tempfile
 import time
 
-from breaks import CHANGED_ANSWERS, IGNORED_KEYS
+from breaks import ADDED_KEYS, CHANGED_ANSWERS, IGNORED_KEYS
 from shape import broken
 from support import harness
 
@@ -237,6 +237,8 @@ def broken_answers(recorded):
             fields = {path: kinds for path, kinds in recorded["answers"][name].items()
                       if path.removeprefix("json[].config.") not in IGNORED_KEYS}
             found.extend(f"{name}: {what}" for what in broken(fields, answer))
+    for request in (step["ask"] for step in recorded["steps"] if "ask" in step):
+        request.update(ADDED_KEYS.get(request.get("op"), {}))
     conversation = Conversation(recorded["steps"])
     conversation.run(compare)
     return [each for each in found if not each.startswith(CHANGED_ANSWERS)]

@@ -326,7 +326,7 @@ QUEUES = [
     ask("holder", "queue.purge", queue="work", state="delayed"),
     ask("holder", "publish", "x", topic="orders", copies=2),
     ask("holder", "queue.retire", on=False),
-    ask("holder", "queue.delete", queue="work", until={"ok": True}),
+    ask("holder", "queue.delete", queue="work", force=True, until={"ok": True}),
 ]
 LEASES_AND_SETTINGS = [
     ask("holder", "queue.create", queue="mail", topics=["mail/*"]),

@@ -31,6 +31,7 @@ hearsay_script(libraries_late_network_long "libraries;long" late_network_test.py
 hearsay_script(libraries_gateway "libraries;later" gateway_test.py Deployment)
 hearsay_script(libraries_gateway_long "libraries;long" gateway_test.py HundredHosts)
 hearsay_script(libraries_celery "libraries;later" celery_test.py Features Kombu Crash Leases)
+hearsay_script(libraries_celery_senders "libraries;later" celery_senders_test.py)
 hearsay_script(libraries_celery_long "libraries;long" celery_test.py ThreeHosts)
 hearsay_script(libraries_celery_scenarios "libraries;later" celery_scenarios_test.py Pools Deployments WebServer Kombu)
 hearsay_script(libraries_celery_scenarios_long "libraries;long" celery_scenarios_test.py Gil BadNetwork)

@@ -134,7 +134,7 @@ class Features(Case):
         exchange = kombu.Exchange("headers", "headers")
         self.assertRaises(NotImplementedError, received, "a", True)
         self.app.send_task("add", (1, 1))
-        self.client.delete_queue("celery")
+        self.client.delete_queue("celery", force=True)
         with self.assertRaises(kombu.exceptions.OperationalError):
             self.app.send_task("add", (1, 1), retry=False)
 

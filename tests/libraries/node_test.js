@@ -41,6 +41,17 @@ withHosts("ask and answer", 2, async (client, _, beta) => {
   await responder.closed;
 });
 
+withHosts("a queue takes options without topics, and loses jobs only by force", 1, async ({ queues }) => {
+  await queues.create("q", { maxJobs: 5 });
+  assert.equal((await queues.list())[0].max_jobs, 5);
+  await queues.enqueue("q", "");
+  await assert.rejects(queues.set("q", { topics: "t" }), { code: "needs_force" });
+  await queues.set("q", { topics: "t", force: true });
+  await assert.rejects(queues.delete("q"), { code: "needs_force" });
+  await queues.delete("q", { force: true });
+  assert.deepEqual(await queues.list(), []);
+});
+
 withHosts("a handler that yields fails its job", 1, async ({ queues }) => {
   await queues.create("q");
   await queues.enqueue("q", "");

@@ -170,7 +170,7 @@ class Leases(unittest.IsolatedAsyncioTestCase):
                 job.confirm()
 
     def test_a_queue_is_set_paused_and_named(self):
-        self.client.set_queue("q", "u", attempts=3)
+        self.client.set_queue("q", "u", attempts=3, force=True)
         self.client.pause_queue("q")
         self.assertEqual([self.client.enqueue("q", "u", "", job_id="one").duplicate for _ in "12"], [False, True])
         for code, call in (("no_queue", lambda: self.client.publish_many("t", [""], queue="q")),

@@ -150,7 +150,7 @@ class Libraries(Table):
         """Only `drain` stops the work of a group, and only while another host can take it."""
         kill(self.process)
         eventually(lambda: queue_on(self.own)["workers"] == 0, "the worker to have gone")
-        self.own.call("queue.delete", queue="work")
+        self.own.call("queue.delete", queue="work", force=True)
         eventually(lambda: not queue_on(self.other), "the queue to have gone")
         self.start([*command, "group"])
         eventually(lambda: self.other.call("groups")["groups"], "the group")

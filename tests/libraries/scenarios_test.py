@@ -1061,9 +1061,9 @@ class Leases(WithQueue):
     @unittest.skipIf(LANGUAGE == "c", "it manages queues with hearsay_request()")
     def test_set_pause_resume_and_retry_now(self):
         self.create_queue()
-        program = self.obeying(self.host, "set q u/* 7", "pause q", "publish u/1 1")
+        program = self.obeying(self.host, "set q * 7", "pause q", "publish u/1 1")
         (queue,) = self.call("queues")["queues"]
-        self.assertEqual((queue["topics"], queue["attempts"], queue["paused"]), (["u/*"], 7, True))
+        self.assertEqual((queue["topics"], queue["attempts"], queue["paused"]), (["*"], 7, True))
         self.assertEqual(program("resume q"), "ok")
         with Api(self.host.path, timeout=PATIENCE) as api:
             api.call("subscribe", queue="q")

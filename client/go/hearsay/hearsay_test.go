@@ -448,6 +448,17 @@ func TestAPostedMessageIsACopyWithOptionsOfItsOwn(t *testing.T) {
 	equal(t, client.Post(ctx, "t", nil, nil), hearsay.ErrClosed)
 }
 
+func TestAQueueLosesJobsAndPatternsOnlyByForce(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	equal(t, client.CreateQueue(ctx, "q", nil, nil), nil)
+	must(client.Enqueue(ctx, "q", "", nil, nil))
+	equal(t, code(client.SetQueue(ctx, "q", hearsay.QueueSettings{Topics: []string{"t"}})), "needs_force")
+	equal(t, client.SetQueue(ctx, "q", hearsay.QueueSettings{Topics: []string{"t"}, Force: true}), nil)
+	equal(t, code(client.DeleteQueue(ctx, "q")), "needs_force")
+	equal(t, client.ForceDeleteQueue(ctx, "q"), nil)
+}
+
 type writerFunc func([]byte) (int, error)
 
 func (write writerFunc) Write(line []byte) (int, error) { return write(line) }
@@ -461,11 +472,9 @@ func TestTheWriterOfTheLogCanUseTheClientWhoseFailureItGets(t *testing.T) {
 		return len(line), err
 	}), "", 0)
 	client = must(hearsay.Connect(ctx, &hearsay.Options{Socket: hosts[0].Socket, Logger: logger}))
-	equal(t, client.Post(ctx, "", nil, nil), nil)
+	equal(t, code(client.Post(ctx, "", nil, nil)), "bad_topic")
 	for i := 0; i < 20_000; i++ {
-		if err := client.Post(ctx, "t", nil, nil); err != nil {
-			equal(t, code(err), "bad_topic") // one of them reports the first message's failure
-		}
+		equal(t, client.Post(ctx, "t", nil, nil), nil)
 	}
 	equal(t, strings.Contains(string(must(messages.Next(ctx)).Payload), "may not have been published"), true)
 	equal(t, code(client.Close()), "bad_topic")

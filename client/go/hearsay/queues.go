@@ -62,6 +62,7 @@ func (c *Client) CreateQueue(ctx context.Context, queue string, topics []string,
 // QueueSettings configures SetQueue. What is left out stays as it is.
 type QueueSettings struct {
 	Topics []string // replace those that the queue has
+	Force  bool     // lets Topics drop a pattern, which is otherwise the error "needs_force"
 	// Attempts takes the place of the workers' own. A negative number lets them decide again.
 	Attempts          int
 	MaxJobs, MaxBytes int64
@@ -87,6 +88,7 @@ func (c *Client) SetQueue(ctx context.Context, queue string, settings QueueSetti
 	setLimit(r, "max_running", settings.MaxRunning)
 	setLimit(r, "max_rate", settings.MaxRate)
 	setNonZero(r, "keyed", settings.Keyed)
+	setNonZero(r, "force", settings.Force)
 	return c.Call(ctx, "queue.set", r, nil)
 }
 
@@ -114,14 +116,19 @@ type Enqueued struct {
 	Duplicate bool   // its JobID had been used, so it was dropped; FindJob returns the id of the first job
 }
 
-// Enqueue stores a job in this queue, or fails. The topic is empty, or one that the queue's patterns match.
+// Enqueue stores a job in this queue and in no other, or fails. The topic is empty, or one that the queue's patterns match.
 func (c *Client) Enqueue(ctx context.Context, queue, topic string, payload []byte, options *PublishOptions) (Enqueued, error) {
 	return c.publish(ctx, request{"topic": topic, "to_queue": queue}, payload, orZero(options))
 }
 
-// DeleteQueue deletes a queue that has no workers, with its jobs.
+// DeleteQueue deletes a queue that has no workers. If it may have jobs, the error has the code "needs_force".
 func (c *Client) DeleteQueue(ctx context.Context, queue string) error {
 	return c.Call(ctx, "queue.delete", request{"queue": queue}, nil)
+}
+
+// ForceDeleteQueue is like DeleteQueue, and deletes the queue's jobs too.
+func (c *Client) ForceDeleteQueue(ctx context.Context, queue string) error {
+	return c.Call(ctx, "queue.delete", request{"queue": queue, "force": true}, nil)
 }
 
 // StoredJob is a job that is not done yet.

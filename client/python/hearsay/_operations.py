@@ -271,14 +271,16 @@ class _Operations:
     async def set_queue(self, queue: str, *topics: str, attempts: int | None = None, max_jobs: int | None = None,
                         max_bytes: int | None = None, max_running: int | None = None,
                         max_rate: float | None = None, keyed: bool | None = None,
-                        holders: str | Iterable[str] | None = None, expires: Duration | None = None) -> None:
+                        holders: str | Iterable[str] | None = None, expires: Duration | None = None,
+                        force: bool = False) -> None:
         """Replaces what is given. On all hosts together, at most `max_running` jobs run at once, and at most
         `max_rate` start in a second; 0 removes such a limit. A queue that is `keyed` takes jobs with a `job_key`, and
         stays so. `holders` names the hosts that store it, and an empty list makes that choice automatic again. With
-        `expires` it is deleted once it has been empty and unused for so many seconds."""
+        `expires` it is deleted once it has been empty and unused for so many seconds. Topics that drop a pattern are
+        Refused (`needs_force`) without `force`."""
         await self._call("queue.set", queue=queue, topics=_words(topics) or None, attempts=attempts, max_jobs=max_jobs,
                          max_bytes=max_bytes, max_running=max_running, max_rate=max_rate, keyed=keyed,
-                         holders=None if holders is None else _words(holders), expires=expires)
+                         holders=None if holders is None else _words(holders), expires=expires, force=force or None)
 
     async def pause_queue(self, queue: str) -> None:
         """No job starts until resume_queue(), also over restarts. Publishing goes on."""
@@ -288,9 +290,10 @@ class _Operations:
         """Ends a pause."""
         await self._call("queue.resume", queue=queue)
 
-    async def delete_queue(self, queue: str) -> None:
-        """Deletes it with its jobs; Refused (`queue_in_use`) while it has workers."""
-        await self._call("queue.delete", queue=queue)
+    async def delete_queue(self, queue: str, *, force: bool = False) -> None:
+        """Deletes it. That is Refused while it has workers (`queue_in_use`), and without `force` while it may have
+        jobs (`needs_force`)."""
+        await self._call("queue.delete", queue=queue, force=force or None)
 
     async def queue_jobs(self, queue: str, *, state: str | None = None, limit: int = 100) -> list[dict[str, Any]]:
         """Up to `limit` jobs, without their payloads: all, or those that are "waiting", "running", "delayed" or

@@ -204,7 +204,12 @@ class Channel(virtual.Channel):
         if self._described(queue):
             if if_empty and self._listed(queue, limit=1):  # its counts lag
                 return
-            self._call(lambda client: client.delete_queue(self._name(queue)), is_idempotent=False)
+            try:
+                self._call(lambda client: client.delete_queue(self._name(queue)), is_idempotent=False)
+            except Refused as error:  # a daemon of 0.6.0 neither needs nor takes `force`
+                if error.code != "needs_force" or if_empty:
+                    raise
+                self._call(lambda client: client.delete_queue(self._name(queue), force=True), is_idempotent=False)
         self._expiring.pop(queue, None)
         for binding in [binding for binding in list(self._bindings) if binding[1] == queue]:
             self._bindings.pop(binding, None)
@@ -257,13 +262,19 @@ class Channel(virtual.Channel):
             self._renew(queue)
         keys = self._job_keys(topic, message, bindings) if bindings else {}
         try:
-            sent = self._call(lambda client: client.publish(topic, json.dumps(message), **keys),
-                              is_idempotent=bool(keys))
-            self._last_sent = topic, sent, time.monotonic()
+            self._last_sent = topic, self._publish(topic, json.dumps(message), keys), time.monotonic()
         except Refused as error:
             if error.code == "payload_too_large":  # kombu does not retry this one, and Celery fails a task with it
                 raise EncodeError(str(error)) from None
             raise
+
+    def _publish(self, topic: str, text: str, keys: dict[str, Any]) -> str:
+        try:
+            return self._call(lambda client: client.publish(topic, text, **keys), is_idempotent=bool(keys))
+        except Refused as error:
+            if error.code != "shared_topic":
+                raise
+        return self._publish(topic, text, {**keys, "queue": None})  # as in AMQP, every bound queue gets it
 
     def _job_keys(self, topic: str, message: dict[str, Any], bindings: list[tuple[str, str]]) -> dict[str, Any]:
         """With them a task is refused, and not lost, if its queue has been deleted. It is published again after an
@@ -301,8 +312,10 @@ class Channel(virtual.Channel):
         if not self._described(queue):
             self._bind(queue, self._topic("", queue))
         timeout = min(max(float(_seconds(self.visibility_timeout) or math.inf), _TIMEOUT_DEFAULT), _DELAY_MAX)
-        return jobs(queue=self._name(queue), limit=limit, timeout=timeout, run_max=math.inf,
-                    grace=_duration(self.grace), cut_off_wait=_duration(self.cut_off_wait), path=self._path)
+        worker = jobs(queue=self._name(queue), limit=limit, timeout=timeout, run_max=math.inf,
+                      grace=_duration(self.grace), cut_off_wait=_duration(self.cut_off_wait), path=self._path)
+        worker._note_prefetching()
+        return worker
 
     def basic_cancel(self, consumer_tag: str) -> None:
         if consumer_tag not in self._readers:

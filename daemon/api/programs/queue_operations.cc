@@ -4,6 +4,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "config/text/glob.h"
 #include "daemon/api/lines/sync.h"
 #include "daemon/api/output/reply.h"
 #include "daemon/gossip/types/headers.h"
@@ -168,6 +169,35 @@ std::optional<ApiError> read_order(const QueueDefinition& request, const Caller&
     return find_holders(*request.holders, KnownHosts(node), order.holders.emplace());
 }
 
+// The messages on a dropped pattern would still be accepted, and be lost instead of becoming jobs.
+// And on a command line any stray word is a pattern, as "off" in `queue set mail --keyed off`.
+std::optional<ApiError> refuse_narrowing(api::Texts dropped, const api::Texts& wanted) {
+    for (const std::string& pattern : wanted)  // no force would help a mistyped one
+        if (auto error = refuse_doubtful_pattern(pattern);
+            error && std::ranges::count(dropped, pattern) == 0)
+            return error;
+    std::erase_if(dropped, [&](const std::string& present) {
+        return std::ranges::any_of(
+            wanted, [&](const std::string& one) { return config::glob_covers(one, present); });
+    });
+    if (dropped.empty() || wanted.empty()) return std::nullopt;
+    return ApiError{"needs_force", "nothing was set: the queue would take " + some_of(wanted) +
+                                       " in the place of " + some_of(dropped) +
+                                       ". To replace its topics, add --yes, or \"force\" in a "
+                                       "program"};
+}
+
+std::string result_line(const std::string& request_id, const std::optional<ApiError>& error) {
+    std::string line;
+    error ? append_error(line, request_id, *error) : append_ok(line, request_id);
+    return line;
+}
+
+std::string saved_line(const std::string& request_id, const std::string& problem) {
+    return result_line(request_id,
+                       problem.empty() ? std::nullopt : std::optional(unsaved_error(problem)));
+}
+
 }  // namespace
 
 api::QueueChanges QueueDefinition::read_settings() {
@@ -228,11 +258,7 @@ void QueueOperations::reply_when_saved(const ApiRequest& request, Output& output
                                        api::Texts warnings) {
     queues_.confirmations().add([id = request.id, send = output.defer(),
                                  told = std::move(warnings)](const std::string& problem) {
-        std::string line;
-        if (!problem.empty())
-            append_error(line, id, unsaved_error(problem));
-        else
-            append_ok(line, id);
+        std::string line = saved_line(id, problem);
         for (const std::string& warning : told) add_warning(line, warning);
         send(line);
     });
@@ -241,25 +267,34 @@ void QueueOperations::reply_when_saved(const ApiRequest& request, Output& output
 void QueueOperations::ask(const ApiRequest& request, const std::string& queue, JobCommand command,
                           Output& output, Describe describe) {
     const auto send = std::make_shared<Output::Later>();
-    const auto finish = [id = request.id, send](const std::optional<ApiError>& error,
-                                                std::string line = "") {
-        if (error) {
-            line.clear();
-            append_error(line, id, *error);
-        }
-        (*send)(line);
-    };
-    const auto on_result = [finish, id = request.id, alive = output.lifetime(),
+    const auto on_result = [send, id = request.id, alive = output.lifetime(),
                             progress = command.progress,
                             describe = std::move(describe)](std::optional<CommandResult> result) {
         if (alive.expired()) return;
-        if (!result || !result->problem.empty())
-            return finish(failure_of(result, progress ? *progress : 0));
-        finish(std::nullopt, describe(id, *result));
+        (*send)(result && result->problem.empty()
+                    ? describe(id, *result)
+                    : result_line(id, failure_of(result, progress ? *progress : 0)));
     };
     if (const auto error = queues_.ask(queue, std::move(command), on_result))
         return output.reply_error(request, *error);
     *send = output.defer();  // the result comes in a later turn
+}
+
+void QueueOperations::remove(const DeleteQueueRequest& request, Output& output) {
+    if (request.force) {
+        const auto error = queues_.remove(request.queue);
+        return error ? output.reply_error(request, *error) : reply_when_saved(request, output);
+    }
+    const auto send = std::make_shared<Output::Later>();
+    const auto on_done = [&queues = queues_, id = request.id,
+                          send](const std::optional<ApiError>& error) {
+        if (error) return (*send)(result_line(id, error));
+        queues.confirmations().add(
+            [id, send](const std::string& problem) { (*send)(saved_line(id, problem)); });
+    };
+    if (const auto error = queues_.remove_if_empty(request.queue, on_done))
+        return output.reply_error(request, *error);
+    *send = output.defer();
 }
 // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
@@ -284,7 +319,10 @@ void QueueOperations::set(const SetQueueRequest& request, Output& output) {
     if (!order.replaces_topics && order.settings.empty() && !order.holders)
         return output.reply_error(
             request, {"bad_request", R"(queue.set needs "topics", "holders" or a setting)"});
-    if (const auto error = queues_.set(order)) return output.reply_error(request, *error);
+    auto error = request.force ? std::nullopt
+                               : refuse_narrowing(queues_.topics_of(order.name), order.topics);
+    if (!error) error = queues_.set(order);
+    if (error) return output.reply_error(request, *error);
     reply_when_saved(request, output, output.caller().warn_of_missed(ApiRight::read, order.topics));
 }
 
@@ -310,11 +348,6 @@ void QueueOperations::release(const ReleaseJobsRequest& request, Output& output)
     const auto error = queues_.release(request.queue, found.host->member.id);
     error ? output.reply_error(request, *error)
           : output.reply_result(request, std::nullopt, warnings);
-}
-
-void QueueOperations::remove(const QueueRequest& request, Output& output) {
-    const auto error = queues_.remove(request.queue);
-    error ? output.reply_error(request, *error) : reply_when_saved(request, output);
 }
 
 void QueueOperations::retire(const RetireRequest& request, Output& output) {
@@ -495,9 +528,8 @@ void QueueOperations::find(const FindJobRequest& request, Output& output) {
         [if_not_searched, why = doubt ? doubt->message : ""](const std::string& id,
                                                              CommandResult& result) {
             if (result.keys || !if_not_searched) return found_reply(id, result, why);
-            std::string line;  // a holder of 0.6.0 looks only on the topics that it is given
-            append_error(line, id, *if_not_searched);
-            return line;
+            // A holder of 0.6.0 looks only on the topics that it is given.
+            return result_line(id, if_not_searched);
         });
 }
 

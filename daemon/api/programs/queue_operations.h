@@ -28,6 +28,11 @@ struct CreateQueueRequest : TypedRequest {
 };
 struct SetQueueRequest : TypedRequest {
     QueueDefinition given{*this};
+    bool force = flag("force");
+};
+struct DeleteQueueRequest : TypedRequest {
+    std::string queue = needed_text("queue");
+    bool force = flag("force");
 };
 struct ReleaseJobsRequest : TypedRequest {
     std::string queue = needed_text("queue");
@@ -88,7 +93,7 @@ public:
     void pause(const QueueRequest& request, Output& output);
     void resume(const QueueRequest& request, Output& output);
     void release(const ReleaseJobsRequest& request, Output& output);
-    void remove(const QueueRequest& request, Output& output);
+    void remove(const DeleteQueueRequest& request, Output& output);
     void retry(const RetryRequest& request, Output& output);
     void cancel(const CancelJobsRequest& request, Output& output);
     void purge(const PurgeRequest& request, Output& output);

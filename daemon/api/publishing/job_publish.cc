@@ -4,6 +4,7 @@
 
 #include "api/names.h"
 #include "daemon/messaging/hosts/labels.h"
+#include "daemon/messaging/queues/job_batch.h"
 
 namespace hearsay::host {
 namespace {
@@ -11,8 +12,8 @@ namespace {
 constexpr std::size_t kJobKeySizeMax = 200;
 
 bool is_of_queue(const gossip::Headers::value_type& header) {
-    constexpr std::array kNames{api::kDelayHeader, api::kJobIdHeader, api::kExpiresHeader,
-                                api::kJobKeyHeader, api::kJobStampHeader};
+    constexpr std::array kNames{api::kDelayHeader,  api::kJobIdHeader,    api::kExpiresHeader,
+                                api::kJobKeyHeader, api::kJobStampHeader, kFormerIdsHeader};
     return std::ranges::count(kNames, header.first) > 0;
 }
 
@@ -34,8 +35,14 @@ std::optional<ApiError> refuse_key(const JobOptions& options, bool has_queue) {
     return std::nullopt;
 }
 
-std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_queue) {
+std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_queue,
+                                           std::optional<Duration> lifetime) {
     const ApiRequest& request = options;
+    if (const auto* const topic = request.find<std::string>("topic");
+        !has_queue && topic != nullptr && topic->starts_with(api::kJobTopicPrefix))
+        return ApiError{"no_queue", "the topics under " + std::string(api::kJobTopicPrefix) +
+                                        " are for jobs, and no queue has this one: see `hearsay "
+                                        "queue list`"};
     if (options.copies && (*options.copies < 1 || *options.copies > 2))
         return ApiError{"bad_request", R"("copies" is 1 or 2)"};
     if (options.copies && !has_queue)
@@ -47,6 +54,10 @@ std::optional<ApiError> refuse_job_options(const JobOptions& options, bool has_q
     if (has_queue && options.delay &&
         (*options.delay < Duration::zero() || *options.delay > QueueGroups::kJobTimeMax))
         return ApiError{"bad_request", R"("delay" is from 0 seconds to 30 days)"};
+    if (has_queue && options.delay && lifetime && *options.delay >= *lifetime)
+        return ApiError{"bad_request",
+                        R"(the job would expire before it is due: its "lifetime" includes its )"
+                        R"("delay", so it has to be longer)"};
     return options.job_key ? refuse_key(options, has_queue) : std::nullopt;
 }
 
@@ -58,11 +69,8 @@ std::string topic_within(const std::string& pattern, const std::string& name) {
     return topic;
 }
 
-}  // namespace
-
-std::optional<ApiError> address_job(DurableQueues& queues, const std::string& name,
-                                    std::string& topic) {
-    if (!topic.empty()) return queues.refuse_topic(name, topic);
+std::optional<ApiError> choose_topic(DurableQueues& queues, const std::string& name,
+                                     std::string& topic) {
     topic = std::string(api::kJobTopicPrefix) + name;
     auto error = queues.refuse_topic(name, topic);
     if (!error || !queues.exists(name)) return error;
@@ -73,15 +81,39 @@ std::optional<ApiError> address_job(DurableQueues& queues, const std::string& na
         topic = topic_within(pattern, name);
         if (queues.queues_of(topic) == api::Texts{name}) return std::nullopt;
     }
+    if (patterns.size() == 1 && patterns.front() == topic) return std::nullopt;  // it is shared
     return ApiError{"needs_topic", "the queue " + name + " takes " + some_of(patterns) +
                                        ", and has several topics or shares them with another "
                                        "queue: give the job's topic, as with --topic"};
 }
 
+}  // namespace
+
+std::optional<ApiError> address_job(DurableQueues& queues, JobOptions& job, std::string& topic) {
+    const std::string& name = *job.to_queue;
+    const bool is_chosen = topic.empty();
+    if (auto error =
+            is_chosen ? choose_topic(queues, name, topic) : queues.refuse_topic(name, topic))
+        return error;
+    api::Texts others = queues.queues_of(topic);
+    std::erase(others, name);
+    if (!others.empty())
+        return ApiError{"shared_topic",
+                        "a job on " + topic + " would also run in the queue " + some_of(others) +
+                            ". For a job in each, publish it without naming a queue; otherwise use "
+                            "a topic that only " +
+                            name + " has"};
+    if (!is_chosen || !job.job_id) return std::nullopt;
+    for (const std::string& pattern : queues.all_patterns_of(name))
+        if (std::string other = topic_within(pattern, name); other != topic)
+            job.former_topics.push_back(std::move(other));
+    return std::nullopt;
+}
+
 std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_queue,
                                           std::optional<Duration>& lifetime,
                                           std::vector<std::string>& warnings) {
-    if (auto error = refuse_job_options(options, has_queue)) return error;
+    if (auto error = refuse_job_options(options, has_queue, lifetime)) return error;
     if (!has_queue && (options.delay || options.job_id))
         warnings.emplace_back(R"("delay" and "job_id" are ignored: no queue has this topic)");
     if (!has_queue) return std::nullopt;
@@ -99,6 +131,8 @@ std::optional<ApiError> JobPublish::begin(const JobOptions& options, bool has_qu
     };
     if (options.delay) all.emplace_back(api::kDelayHeader, seconds(*options.delay));
     if (options.job_id) all.emplace_back(api::kJobIdHeader, *options.job_id);
+    if (options.job_id && !options.former_topics.empty())
+        all.emplace_back(kFormerIdsHeader, former_ids_text(options.former_topics, *options.job_id));
     if (lifetime && *lifetime <= QueueGroups::kJobTimeMax) {
         all.emplace_back(api::kExpiresHeader, seconds(*lifetime));
         if (gossip::is_kept(*lifetime))

@@ -13,12 +13,13 @@ struct JobOptions : TypedRequest {
     Text job_key = text("job_key");
     Number copies = number("copies");
     Text to_queue = text("to_queue");
+    // If the daemon has chosen the job's topic: those that it may have chosen for an earlier job.
+    api::Texts former_topics = {};
 };
 
-// Returns why the queue `name` would not store a job on `topic`. An empty `topic` is first replaced
-// by one that leads to that queue alone.
-std::optional<ApiError> address_job(DurableQueues& queues, const std::string& name,
-                                    std::string& topic);
+// Returns why a job on `topic` would not be stored in the queue `job.to_queue` and in no other. An
+// empty `topic` is first replaced by one that leads to that queue alone.
+std::optional<ApiError> address_job(DurableQueues& queues, JobOptions& job, std::string& topic);
 
 // What is different about a publish request on the topic of a durable queue.
 struct JobPublish {

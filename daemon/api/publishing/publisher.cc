@@ -93,7 +93,7 @@ void Publisher::resume() {
 void Publisher::publish_messages(PublishRequest request) {
     // The rights are those for the topic that is chosen here.
     auto error = request.job.to_queue
-                     ? address_job(shared_.uses().queues, *request.job.to_queue, request.send.topic)
+                     ? address_job(shared_.uses().queues, request.job, request.send.topic)
                      : std::nullopt;
     if (!begin_publish(request, Kind::message, std::move(request.send.topic), request.send.wait))
         return;

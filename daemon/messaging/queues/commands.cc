@@ -86,9 +86,12 @@ CommandStep change_page(JobStore& store, const JobCommand& command, std::uint64_
         if ((is_parked && (retries || is_for_delayed)) ||
             (retries && job.phase == JobPhase::waiting))
             continue;
-        // A delay that the publisher has asked for is no pause between attempts.
-        if (retries && is_for_delayed && (job.state.attempts == 0 || !command.is_now)) {
-            step.delayed += job.state.attempts > 0 ? 1U : 0U;
+        // A delay that the publisher has asked for is no pause between attempts. It ends early only
+        // for a job that is named, and with `is_now`.
+        const bool has_own_delay = job.phase == JobPhase::delayed && job.state.attempts == 0;
+        if (retries && (is_for_delayed ? has_own_delay || !command.is_now
+                                       : has_own_delay && !command.is_now)) {
+            step.delayed += has_own_delay ? 0U : 1U;
             continue;
         }
         append_jobs(changes,

@@ -10,6 +10,9 @@
 namespace hearsay::host {
 namespace {
 
+constexpr std::size_t kFormerIdsMax = 8;  // they take 256 of the 2,048 bytes of a message's headers
+constexpr std::size_t kKeySize = sizeof(crypto::Uid);
+
 // So many seconds after the message was published; 0 if that is no such number.
 std::uint64_t time_after(const gossip::Delivery& message, std::string_view seconds) {
     double number = 0;
@@ -49,6 +52,11 @@ void read_job_headers(const gossip::Delivery& message, StoredJob& job) {
         if (name == api::kDelayHeader) job.state.due_ms = time_after(message, value);
         if (name == api::kExpiresHeader) job.expires_ms = time_after(message, value);
         if (name == api::kJobIdHeader && !value.empty()) job.key = key_of_job_id(job.topic, value);
+        if (name != kFormerIdsHeader) continue;
+        const Bytes keys = crypto::from_hex(value).value_or(Bytes());
+        ByteReader reader(keys);
+        while (job.former_keys.size() < std::min(keys.size() / kKeySize, kFormerIdsMax))
+            job.former_keys.push_back(reader.fixed<crypto::Uid>());
     }
 }
 
@@ -90,6 +98,13 @@ std::uint64_t line_hash(std::string_view key) {
 
 crypto::Uid key_of_job_id(std::string_view topic, std::string_view job_id) {
     return crypto::uid_of(bytes_of(std::string(topic) + '\0' + std::string(job_id)));
+}
+
+std::string former_ids_text(const api::Texts& topics, std::string_view job_id) {
+    std::string text;
+    for (const std::string& topic : std::span(topics).first(std::min(topics.size(), kFormerIdsMax)))
+        text += crypto::to_hex(key_of_job_id(topic, job_id).view());
+    return text;
 }
 
 std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,

@@ -31,4 +31,9 @@ std::optional<JobBatch> jobs_in(const gossip::OpenedBatch& batch,
 // StoredJob::key of a job that was published on this topic with this `job_id`.
 crypto::Uid key_of_job_id(std::string_view topic, std::string_view job_id);
 
+// An id counts for one topic, and the topic that the daemon chooses for a job changes with the
+// patterns of its queue. So this header has the keys of the id on the topics that it had before.
+inline constexpr const char* kFormerIdsHeader = "hearsay-job-former-ids";
+std::string former_ids_text(const api::Texts& topics, std::string_view job_id);
+
 }  // namespace hearsay::host

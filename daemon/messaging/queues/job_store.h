@@ -68,6 +68,7 @@ struct StoredJob {
     std::uint64_t expires_ms = 0;      // 0: never
     std::optional<crypto::Uid> key{};  // the hash of its topic and its id against duplicates
     std::optional<JobLine> line{};
+    std::vector<crypto::Uid> former_keys{};  // see kFormerIdsHeader
 
     static void fields(auto& io, auto& self) { io(self.index, self.state, self.failure); }
 };
@@ -195,6 +196,7 @@ struct StoreStatus {
     bool is_keyed = false;             // it has stored a keyed job, or make_keyed() was called
     std::uint64_t highest_stamp = 0;   // no open job has a higher one
     bool has_followers = false;        // some job waits behind another of its key
+    std::uint64_t last_open_batch = 0;  // the highest number of a batch with a job that is not done
 };
 
 // A job with a key is undecided while its state has version 0. See Arbitration.

@@ -150,9 +150,11 @@ bool LocalQueue::has_expired() const {
     return unused_since_ && services_.now().monotonic - *unused_since_ >= record_.expires;
 }
 
-bool LocalQueue::may_have_jobs() const {
+bool LocalQueue::may_have_jobs() const { return may_have_jobs_after(0) || !own_jobs_.is_idle(); }
+
+bool LocalQueue::may_have_jobs_after(std::uint64_t batch) const {
     return !database_.is_known() || database_.has_failed() || database_.is_salvaging() ||
-           database_.status().counts.jobs() > 0 || !own_jobs_.is_idle();
+           database_.status().last_open_batch > batch;
 }
 
 bool LocalQueue::has_candidates(const Rosters& rosters) const {

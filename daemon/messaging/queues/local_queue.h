@@ -82,6 +82,8 @@ public:
     }
     bool has_candidates(const Rosters& rosters) const;
     bool may_have_jobs() const;
+    // Whether its database may have a job in a batch with a higher number.
+    bool may_have_jobs_after(std::uint64_t batch) const;
     // Whether all holders have seen it empty and unused for as long as its record allows.
     bool has_expired() const;
 

@@ -48,7 +48,7 @@ bool Outages::follow(const LocalQueue& queue, const Rosters& rosters, gossip::Sy
         const auto known = last_batches_.extract(name);
         const auto& before_it_went =
             host.state == gossip::MemberState::left ? recent_.back() : recent_.front();
-        if (!host.is_gone() && host.age >= kNoticedWithin && !is_catching_up(values))
+        if (!host.is_gone() && host.age >= kRememberedFor && !is_catching_up(values))
             has_company = true;
         else if (known || host.is_gone())
             // A holder that knows of a deletion acknowledges nothing.
@@ -75,11 +75,13 @@ std::optional<std::uint64_t> Outages::last_batch_before(const api::QueueRecord& 
 
     std::uint64_t last = kNever;
     for (const Roster::Record& told : rosters.of({queue.name(), true}).records) {
-        if (told.queue.created != successor.created) continue;
+        // A mere deletion has the same date as the queue that it ends.
+        if (told.queue.created != successor.created || told.queue.exists() != successor.exists())
+            continue;
         const auto found = last_batches_.find(holder_name(told.host));
         if (found != last_batches_.end())
             last = std::min(last, found->second);
-        else if (rosters.member(told.host)->age < kNoticedWithin)
+        else if (rosters.member(told.host)->age < kRememberedFor)
             last = std::min(last, std::max(for_newcomers, queue.last_batch_at(told.host)));
     }
     // Another holder of the old queue has what was stored in contact with it, and may have seen

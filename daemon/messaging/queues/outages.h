@@ -7,7 +7,7 @@
 namespace hearsay::host {
 
 // Which batches of a queue's database were stored while another host was out of reach. That host
-// may have deleted the queue and made it again, and then these jobs belong to the new one. A
+// may have deleted the queue without knowing of these jobs, which then belong to its successor. A
 // database numbers its batches as it stores them, so no clock has a say.
 //
 // Bound: an entry for each listed host, and one for each transaction of the last kNoticedWithin.
@@ -15,6 +15,9 @@ class Outages {
 public:
     // Longer than it takes to see a host fail, and to get its values when it is back.
     static constexpr Duration kNoticedWithin = std::chrono::seconds(5);
+    // An outage is remembered for so long after its end. A host shows a deletion only when it has
+    // seen the queue again, and up to DurableQueues::kPassOnWithin later.
+    static constexpr Duration kRememberedFor = 2 * kNoticedWithin;
 
     // The daemon has just started, with what saved() has returned.
     void restore(const api::Entries<std::uint64_t>& saved);

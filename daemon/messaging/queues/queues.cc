@@ -68,7 +68,7 @@ void DurableQueues::set_record(const std::string& name, Entry& entry,
         entry.outages = {};
         entry.kept_after.reset();
         entry.import_pause.reset();
-        if (entry.record.expires == Duration{})
+        if (entry.record.expires == Duration{} && !record.exists())
             services_.dispatch.workers.warn("queue " + name + " has been deleted, with its jobs");
     }
     if (entry.queue && record.topics_version != entry.record.topics_version)
@@ -147,6 +147,38 @@ void DurableQueues::follow_network() {
         for (const auto& [name, record] : known.mapped()) set_record(name, entry_of(name), record);
 }
 
+// `record` ends the queue that this host has, and may have a successor. If it has none, and this
+// host has jobs of which the deletion cannot have known, the queue comes back with these jobs.
+void DurableQueues::learn_deletion(const std::string& name, Entry& entry, api::QueueRecord record,
+                                   const Rosters& rosters) {
+    const LocalQueue& queue = *entry.queue;
+    // The holders found an expired queue empty, so they knew none of the jobs here.
+    const bool has_expired = record.expired != 0;
+    const auto kept_after = has_expired ? std::optional<std::uint64_t>(0)
+                                        : entry.outages.last_batch_before(record, queue, rosters);
+    const bool comes_back =
+        has_expired ? queue.may_have_jobs()
+                    : !record.exists() && kept_after && queue.may_have_jobs_after(*kept_after);
+    if (comes_back) {
+        const std::uint64_t deleted = std::exchange(record, entry.record).deleted;
+        record.deleted = deleted;
+        record.created = deleted + 1;
+        entry.passes_on_from = now().monotonic;
+    }
+    if (comes_back && !has_expired) {
+        // A queue takes the jobs and messages that are dated after its creation, and the deleted
+        // ones must not be among them.
+        record.created = std::max(record.created, now().wall.ms);
+        for (auto& [pattern, since] : record.topics) since = record.created;
+        services_.dispatch.workers.warn(
+            "queue " + name +
+            " was deleted while this host was out of reach, and is created again for the jobs that "
+            "were accepted meanwhile");
+    }
+    set_record(name, entry, record);
+    if (record.exists()) keep_after(entry, kept_after);
+}
+
 void DurableQueues::learn_records(const Rosters& rosters) {
     for (const auto& [name, roster] : rosters.by_queue) {
         // Hosts that were apart may each have made kCountMax.
@@ -158,19 +190,10 @@ void DurableQueues::learn_records(const Rosters& rosters) {
         for (const Roster::Record& told : roster.records)
             if (told.queue.holders.size() <= HolderChoice::kNamedMax)
                 record = (told.is_alive ? merged_with_living : merged)(record, told.queue);
-        std::optional<std::uint64_t> kept_after;
-        if (entry.queue && record.exists() && entry.record.created <= record.deleted)
-            kept_after = entry.outages.last_batch_before(record, *entry.queue, rosters);
-        // The holders found it empty, but this host was cut off or a job was on its way.
-        if (entry.queue && record.expired != 0 && entry.queue->may_have_jobs()) {
-            const std::uint64_t deleted = std::exchange(record, entry.record).deleted;
-            record.created = deleted + 1;
-            record.deleted = deleted;
-            entry.passes_on_from = now().monotonic;
-            kept_after = 0;
-        }
-        set_record(name, entry, record);
-        if (kept_after) keep_after(entry, kept_after);
+        if (entry.queue && entry.record.created <= record.deleted)
+            learn_deletion(name, entry, record, rosters);
+        else
+            set_record(name, entry, record);
     }
     if (entries_.size() <= living_.size() + kDeletedMax) return;
     // By when it was deleted, or last contradicted. Otherwise the deletion of an old queue would be
@@ -319,6 +342,7 @@ void DurableQueues::handle_mail(QueueMail::Incoming mail) {
     Entry& entry = found->second;
     if (mail.message.created <= entry.record.deleted) {
         // Its sender may have no right to show the record, and so would never be contradicted.
+        entry.passes_on_from = now().monotonic;
         entry.passes_on_until = now().monotonic + kDeletionShownFor;
         is_stale_ = true;
     } else if (entry.queue && mail.message.deleted < entry.record.created) {
@@ -336,11 +360,12 @@ void DurableQueues::add_patterns_to(std::set<std::string>& patterns) const {
 
 bool DurableQueues::has_work() const {
     return is_stale_ || has_changed_network() || services_.mail.has_incoming() ||
-           !accepted_.empty() || (!living_.empty() && services_.is_changed) ||
+           !accepted_.empty() || !removals_.empty() || (!living_.empty() && services_.is_changed) ||
            std::ranges::any_of(living_, [](const Entry* one) { return one->queue->has_work(); });
 }
 
 void DurableQueues::serve() {
+    for (const auto& removal : std::exchange(removals_, {})) removal();
     restore_keyed();
     if (is_stale_ || has_changed_network() ||
         refresh_at_.value_or(Instant::max()) <= now().monotonic)
@@ -506,23 +531,63 @@ std::optional<ApiError> DurableQueues::set_paused(const std::string& name, bool 
     return std::nullopt;
 }
 
-std::optional<ApiError> DurableQueues::remove(const std::string& name) {
+std::optional<ApiError> DurableQueues::refuse_removal(const std::string& name) {
     const Rosters rosters = refresh();
     if (find(name) == nullptr) return no_such_queue(name);
     if (auto error = refuse_change(name, rosters)) return error;
-    Entry& entry = entries_.at(name);
-    const api::Queue listed = entry.queue->describe(rosters);
+    const api::Queue listed = find(name)->describe(rosters);
     if (listed.workers > 0)
         return ApiError{"queue_in_use", "the queue " + name + " has workers on " +
                                             listed.hosts.front().label + "; stop them first"};
-    change_record(name, api::QueueRecord::deletion_of(entry.record.created));
     return std::nullopt;
+}
+
+std::optional<ApiError> DurableQueues::remove(const std::string& name) {
+    if (auto error = refuse_removal(name)) return error;
+    change_record(name, api::QueueRecord::deletion_of(find(name)->record().created));
+    return std::nullopt;
+}
+
+// A holder is asked, as the counts in its value are up to two seconds old. It cannot speak for one
+// that is offline, which may have accepted jobs while this one was away.
+std::optional<ApiError> DurableQueues::remove_if_empty(
+    const std::string& name, std::function<void(std::optional<ApiError>)> on_done) {
+    if (auto error = refuse_removal(name)) return error;
+    const auto needs_force = [](const std::string& why) {
+        return ApiError{"needs_force",
+                        why +
+                            "; to delete the queue with its jobs, add --yes, or \"force\" in a "
+                            "program"};
+    };
+    const api::Queue listed = find(name)->describe(read_rosters(services_.node));
+    const auto offline = std::ranges::find(listed.holders, "offline", &api::QueueHolder::state);
+    if (offline != listed.holders.end())
+        return needs_force("the holder " + offline->label + " is offline, and may have jobs of " +
+                           name);
+    auto on_listed = [this, name, needs_force,
+                      finish = std::move(on_done)](const std::optional<CommandResult>& result) {
+        if (!result || !result->problem.empty())
+            return finish(needs_force("no holder of " + name + " has said whether it has jobs"));
+        if (!result->jobs.empty())
+            return finish(needs_force(name + " has jobs that are not done, which `hearsay queue " +
+                                      "show " + name + "` lists"));
+        removals_.emplace_back([this, name, finish] { finish(remove(name)); });
+    };
+    const auto error =
+        ask(name, {.verb = JobCommand::Verb::list, .query = {.limit = 1}}, std::move(on_listed));
+    return error ? std::optional(needs_force(error->message)) : std::nullopt;
 }
 
 // ---- workers ------------------------------------------------------------------------------------
 
 api::Texts DurableQueues::topics_of(const std::string& name) const {
     return exists(name) ? patterns_of(find(name)->record()) : api::Texts();
+}
+
+api::Texts DurableQueues::all_patterns_of(const std::string& name) const {
+    api::Texts patterns = find(name)->record().former_topics;
+    std::ranges::copy(topics_of(name), std::back_inserter(patterns));
+    return patterns;
 }
 
 std::string DurableQueues::warn_of_unused(const WorkRequest& request) const {

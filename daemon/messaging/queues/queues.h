@@ -39,7 +39,12 @@ public:
     std::optional<ApiError> set(const QueueOrder& order);
     // Resuming also ends any wait of this host for the other holders.
     std::optional<ApiError> set_paused(const std::string& name, bool is_paused);
+    // Deletes the queue with its jobs.
     std::optional<ApiError> remove(const std::string& name);
+    // Deletes the queue once its holders are known to have no job. Unless this returns an error,
+    // `on_done` follows in a later turn.
+    std::optional<ApiError> remove_if_empty(const std::string& name,
+                                            std::function<void(std::optional<ApiError>)> on_done);
     bool exists(const std::string& name) const { return find(name) != nullptr; }
     bool holds(const std::string& name) const {
         return exists(name) && find(name)->holders().has_self;
@@ -49,6 +54,8 @@ public:
     }
     // None if there is no such queue.
     api::Texts topics_of(const std::string& name) const;
+    // Returns its former and its present patterns. Precondition: the queue exists.
+    api::Texts all_patterns_of(const std::string& name) const;
     // Names a pattern of the worker that matches more than the queue takes. Empty: there is none.
     std::string warn_of_unused(const WorkRequest& request) const;
     // The queue has to exist, and the worker's patterns only filter its jobs.
@@ -153,12 +160,15 @@ private:
     void set_record(const std::string& name, Entry& entry, const api::QueueRecord& record);
     std::optional<ApiError> refuse_change(const std::string& name, const Rosters& rosters) const;
     std::optional<ApiError> refuse_setting(const std::string& name, const Rosters& rosters) const;
+    std::optional<ApiError> refuse_removal(const std::string& name);
     void change_record(const std::string& name, const api::QueueRecord& record);
     void update_record(const std::string& name, Entry& entry);
     void restore_keyed();
     bool has_changed_network() const;
     void follow_network();
     Rosters refresh();
+    void learn_deletion(const std::string& name, Entry& entry, api::QueueRecord record,
+                        const Rosters& rosters);
     void learn_records(const Rosters& rosters);
     void plan_passing_on(const std::string& name, Entry& entry, const Rosters& rosters);
     void announce(Entry& entry);
@@ -172,6 +182,8 @@ private:
     // Of the networks that this host is not in now. Their databases stay too.
     std::map<crypto::NetworkId, std::map<std::string, api::QueueRecord>> other_networks_;
     AcceptedBatches accepted_{services_.node};
+    // A queue cannot be deleted while it hands over a holder's answer, so these wait for serve().
+    std::vector<std::function<void()>> removals_;
 
     std::uint64_t last_stamp_ = 0;
     bool is_host_ephemeral_ = false;

@@ -178,6 +178,7 @@ def compare_keys(hosts: list[Any], plain: Connect) -> Iterator[Row]:
     yield from compare("new key", "ms", new_key_ms, {"hearsay": keyed}, 1)
     with Api(hosts[0].socket) as api:
         eventually(lambda: not any(queue["workers"] for queue in api.call("queues")["queues"]), "the worker to go")
+        api.call("queue.purge", queue="keyed")
         api.call("queue.delete", queue="keyed")
 
 

@@ -216,7 +216,7 @@ class SmallDisk(BackupCase):
 
     def test_an_import_stops_before_its_jobs_fill_the_disk(self):
         a, file = self.backed_up("a", 200, 100_000)
-        a.call("queue.delete", queue="work")
+        a.call("queue.delete", queue="work", force=True)
         self.restart(a)
         a.call("queue.create", queue="work", topics=["jobs/*"])
         self.leave_free(a, 68 * MIB)

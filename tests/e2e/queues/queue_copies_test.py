@@ -115,7 +115,7 @@ class Copies(JobsCase):
         a.call("queue.retry", queue="work")
         self.assert_done([worker], range(10))
         self.await_count([a], failed=1, delayed=1, waiting=0)  # a could not have published the secret one
-        a.call("queue.retry", queue="work", messages=later)
+        a.call("queue.retry", queue="work", messages=later, now=True)
         self.assert_done([worker], range(11))
 
     def test_every_host_reports_a_queue_that_is_full_by_bytes(self):

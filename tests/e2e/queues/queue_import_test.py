@@ -22,7 +22,7 @@ class Importing(JobsCase):
         cancelled = publish(a, range(20))["messages"][:5]
         file = a.folder / "backup"
         a.command("backup", file, check=True)
-        a.call("queue.delete", queue="work")
+        a.call("queue.delete", queue="work", force=True)
         self.restart(a)
         a.call("queue.create", queue="work", topics=["jobs/*"])
         self.assertEqual(self.imported(a, file), {"imported": 20})
@@ -44,7 +44,7 @@ class Importing(JobsCase):
         a.command("backup", file := a.folder / "backup", check=True)
         self.restart(a)
         database = shutil.copy(*a.state.glob("jobs/*/work.db"), a.folder)
-        a.call("queue.delete", queue="work")
+        a.call("queue.delete", queue="work", force=True)
         self.assertIn("hearsay queue create", a.command("queue", "import", "--yes", database).stderr)
         self.assertIn("Created the queue work", a.command("queue", "import", file, check=True).stderr)
         self.assertEqual([queue_on(a)[key] for key in keys], settings)

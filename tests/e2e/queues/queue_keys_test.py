@@ -195,7 +195,7 @@ class Keys(JobsCase):
         a, = self.queue_network("a", keyed=True, max_running=4, max_rate=50)
         publish(a, range(20), job_key="k")
         a.command("backup", a.folder / "backup", check=True)
-        a.call("queue.delete", queue="work")
+        a.call("queue.delete", queue="work", force=True)
         a.call("queue.create", queue="work", topics=["jobs/*"], max_running=8)
         worker = self.worker(a, limit=16)
         self.assertIn("its saved settings: --max-rate 50/s --keyed",

@@ -174,7 +174,8 @@ class OneHost(JobsCase):
 
     def test_delay_id_and_lifetime(self):
         a, = self.queue_network("a")
-        publish(a, [0], lifetime=1, delay=60)
+        publish(a, [0], lifetime=1)
+        self.await_count([a], failed=1)
         began = time.monotonic()
         publish(a, [1], delay=1)
         for _ in range(2):
@@ -252,7 +253,7 @@ class Failing(JobsCase):
         a, b = self.queue_network("a", "b")
         publish(a, [1])
         b.stop()
-        a.call("queue.delete", queue="work")
+        a.call("queue.delete", queue="work", force=True)
         b.start()
         eventually(lambda: not queue_on(b) and not list(b.state.glob("jobs/*/*.db")), "b to delete it")
         self.assertEqual(queue_on(a), {})

@@ -239,6 +239,40 @@ TEST_CASE("a job from a cut-off host enters the queue that was made again", "[si
     CHECK(queue.hosts.describe(staying).counts.value().failed == (lag_s < 300 ? 0 : 1));
 }
 
+TEST_CASE("a job that a deletion could not know of brings its queue back", "[sim][holders]") {
+    const std::string who = GENERATE("publisher", "holder", "only holder");
+    const bool restarts = GENERATE(false, true);
+    const bool has_new_job = GENERATE(true, false);
+    CAPTURE(who, restarts, has_new_job);
+    HeldQueue queue(4);
+    const std::size_t away = who == "publisher" ? queue.others[0] : queue.holders[0];
+    const std::size_t staying = queue.holders[1];
+    if (who == "only holder")
+        queue.hosts.create(away, {.name = QueueHosts::kQueue,
+                                  .holders = std::vector{queue.network.node(away).id}});
+    queue.network.run_for(20s);
+    queue.publish(staying, 1);
+    queue.network.run_for(10s);
+    if (restarts) queue.hosts.stop_and_wait(away);
+    if (!restarts) queue.cut_off(away);
+    REQUIRE(!queue.hosts.queues(staying).remove(QueueHosts::kQueue));
+    queue.network.run_for(2min);
+    if (restarts) queue.network.restart(away);
+    if (restarts) queue.cut_off(away);
+    queue.network.run_for(10s);
+    if (has_new_job) queue.publish(away, 1);
+    queue.network.run_for(10s);
+    queue.network.heal();
+    queue.network.run_for(90s);
+    for (const std::size_t host : queue.network.running())
+        REQUIRE(queue.exists_on(host) == has_new_job);
+    if (!has_new_job) return;
+    queue.hosts.add_worker({.host = staying});
+    queue.network.run_for(10s);
+    CHECK(queue.hosts.jobs[0].starts.empty());
+    CHECK(queue.hosts.jobs[1].starts.size() == 1);
+}
+
 TEST_CASE("a queue that is made again keeps no job from before an outage", "[sim][holders]") {
     HeldQueue queue(5);
     queue.network.kill(queue.others[1]);
