@@ -140,15 +140,6 @@ bool Progress::predates_start(const StreamKey& key, std::uint64_t seq) const {
            seq <= std::min(entry->start_, std::max(entry->excused_to, entry->offline_to));
 }
 
-// A neighbour that was stopped too dates its saved heads as late as they can be (ToldDates). So the
-// runs that a power failure has ended seem to have outlasted the start of the first host to return.
-bool Progress::was_offline_for(const StreamKey& key, std::uint64_t last) const {
-    const Entry& entry = entries_.at(key);
-    if (last <= entry.offline_to) return true;
-    return restarted_at_ && last <= entry.start_ && !is_running(key) &&
-           entry.grown_at < *restarted_at_ + 2 * core_.config.flood.clock_skew_max;
-}
-
 std::uint64_t Progress::route_start(const StreamKey& key, Instant now) const {
     const auto start = route_starts_.find(key);
     const bool is_stated = start != route_starts_.end();

@@ -129,9 +129,6 @@ public:
     }
     // Whether a neighbour has dated that number before began_at().
     bool predates_start(const StreamKey& key, std::uint64_t seq) const;
-    // Whether the numbers up to `last` probably date from a time when this host was not running.
-    // That only spares the operator a warning: readers get their gap in either case.
-    bool was_offline_for(const StreamKey& key, std::uint64_t last) const;
     // Whether ages may still raise the start of that publisher's streams.
     bool is_new(const crypto::NodeId& publisher, Instant now) const;
     // A route's start also depends on when its readers began here. Higher numbers are for all of

@@ -106,7 +106,7 @@ TEST_CASE("1,000 alarms between expired logs wait for offline hosts",
     CHECK(run.network.snapshot(2).delivery.losses.empty());
 }
 
-TEST_CASE("the first host back from a power failure warns of no loss", "[sim][offline]") {
+TEST_CASE("a crashed host warns of each gap that its readers get", "[sim][offline]") {
     Scenario run(ethernet(3));
     run.workload.start({.duration = 10s});
     run.network.run_for(12s);
@@ -118,13 +118,13 @@ TEST_CASE("the first host back from a power failure warns of no loss", "[sim][of
     for (const std::size_t node : {0U, 1U}) run.network.restart(node);
     run.network.run_for(30s);
     CHECK(!run.workload.gaps(2).empty());  // no neighbour can rule a loss out
-    CHECK(run.network.snapshot(2).delivery.losses.empty());
+    CHECK(!run.network.snapshot(2).delivery.losses.empty());
 }
 
 TEST_CASE("a crashed host warns of what it has missed since its start", "[sim][offline]") {
     const auto [has_met_publisher, has_publisher_stopped, until_loss] =
         GENERATE(table<bool, bool, Duration>(
-            {{false, false, 20s}, {true, true, 20s}, {false, true, 11min}}));
+            {{false, false, 20s}, {true, true, 20s}, {false, true, 20s}, {false, true, 11min}}));
     CAPTURE(has_met_publisher, has_publisher_stopped);
     Scenario run(ethernet(3));
     run.workload.kill(2, Stop::crash_members_kept);

@@ -331,7 +331,7 @@ MissedBatches Gaps::describe(const StreamKey& key, RangeSet holes, bool may_live
     const bool is_for_all = (key.epoch & wire::kLetterEpoch) == 0 && !core_.is_leaf() &&
                             (wire::route_of(key.epoch) == 0 || is_one_topic);
     missed.messages = is_for_all ? missed.batches : 0;
-    missed.was_offline = !may_live && progress_.was_offline_for(key, missed.within.last);
+    missed.was_offline = !may_live && missed.within.last <= progress_.find(key)->offline_to;
     return missed;
 }
 
