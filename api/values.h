@@ -18,6 +18,7 @@ struct Value {
     std::string since;
     std::optional<std::string> until;
     bool is_held = false;
+    bool is_superseded = false;  // by a later `set`, so it is not the value of its key
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -30,6 +31,7 @@ struct Value {
         field.required("since", self.since);
         field.required("until", self.until);
         field.required("while_connected", self.is_held);
+        field.sparse("superseded", self.is_superseded);
         field.source(self.json);
     }
 };
@@ -39,7 +41,7 @@ struct Values {
 
     bool is_clock_skewed = false;
     Texts warnings = {};
-    std::vector<Value> values;  // by key, the newest first
+    std::vector<Value> values;  // by key, the newest first, and superseded ones last
     bool is_complete = false;
 
     static void fields(auto& field, auto& self) {

@@ -8,6 +8,7 @@
 #include <set>
 
 #include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "api/values.h"
 #include "cli/exec/exec.h"
 #include "cli/exec/while_running.h"
@@ -19,6 +20,8 @@
 #include "cli/shared/waiting.h"
 #include "cli/verbs.h"
 #include "client/handle.h"
+#include "client/replies.h"
+#include "config/text/value_keys.h"
 
 namespace hearsay::client {
 namespace {
@@ -78,12 +81,23 @@ void set(const Globals& globals, const SetOptions& options) {
 // "2026-03-01 12:00:05" of this host's time zone.
 std::string date_text(const std::string& time) { return clock_text(time, "%F %T"); }
 
-// Only the newest of each key: who wants one value wants that.
-void print_raw(const std::vector<api::Value>& values) {
-    std::string last;
-    for (const api::Value& value : values)
-        if (std::exchange(last, value.key) != value.key)
-            std::printf("%s\n", value.text.value_or("").c_str());
+// Leaves the value of each key that has one.
+void keep_current(std::vector<api::Value>& values) {
+    std::erase_if(values, [](const api::Value& value) { return value.is_superseded; });
+    const auto older = std::ranges::unique(values, {}, &api::Value::key);
+    values.erase(older.begin(), older.end());
+}
+
+// The listing is incomplete only if this host has not caught up in time.
+api::Values read_values(Visit& visit, const std::vector<std::string>& keys) {
+    return visit.use([&](Client& client) {
+        hearsay_client& handle = *client.get();
+        const hearsay_code code = ask_until_synced(
+            handle, operation_member<api::Values>() + R"(,"keys":)" + json_list_of(keys));
+        if (code != HEARSAY_OK && handle.error_code != "not_synced")
+            throw Error(code, handle.error_text.c_str(), handle.error_code.c_str());
+        return read_reply<api::Values>(handle.reply);
+    });
 }
 
 // As the daemon has sent it, unless this command has found that it is unset.
@@ -96,14 +110,15 @@ void print_value_json(const api::Value& value) {
 
 void print_values(const std::vector<api::Value>& values, const Globals& globals,
                   const GetOptions& options) {
-    if (options.is_raw) return print_raw(values);
     Table table({"HOST", "KEY", "VALUE", "SINCE"});
     for (const api::Value& value : values) {
-        if (options.is_json)
+        if (options.is_raw)
+            std::printf("%s\n", value.text.value_or("").c_str());
+        else if (options.is_json)
             print_value_json(value);
         else
             table.row({label_of(value), printable(value.key), printable(value.text.value_or("")),
-                       date_text(value.since)});
+                       date_text(value.since) + (value.is_superseded ? " (superseded)" : "")});
     }
     if (!table.empty()) std::fputs(table.text(globals.paint).c_str(), stdout);
 }
@@ -168,17 +183,23 @@ private:
     Clock::time_point settled_at_;
 };
 
-// For `--raw --watch`: the last line of a key is always a value that stands, or empty.
+// For `--raw --watch`: the last line of a key is always its value, or empty.
 class RawValues {
 public:
     void print(const api::Value& change) {
         std::vector<api::Value>& values = by_key_[change.key];
         const bool was_shown = !values.empty() && values.back().host == change.host;
-        std::erase_if(values, [&](const api::Value& old) { return old.host == change.host; });
-        if (change.text)
+        const bool is_current = change.text && !change.is_superseded;
+        std::erase_if(values, [&](const api::Value& old) {
+            // The daemon sends no event for a value that this one supersedes.
+            return old.host == change.host ||
+                   (is_current && !old.is_held && old.since < change.since &&
+                    config::has_one_value(old.key));
+        });
+        if (is_current)
             values.insert(std::ranges::upper_bound(values, change.since, {}, &api::Value::since),
                           change);
-        if (was_shown || (change.text && values.back().host == change.host))
+        if (was_shown || (is_current && values.back().host == change.host))
             std::printf("%s\n", values.empty() ? "" : values.back().text.value_or("").c_str());
         if (values.empty()) by_key_.erase(change.key);
     }
@@ -192,6 +213,8 @@ void watch(const Globals& globals, const GetOptions& options,
            const std::vector<std::string>& keys) {
     Visit visit(globals);
     visit.client().set_reconnect(options.reconnects);
+    // A host that has just started would print its own old value first.
+    if (options.is_raw) read_values(visit, keys);
     visit.use([&](Client& client) { client.watch(keys); });
     ShownValues shown;
     RawValues raw;
@@ -222,14 +245,16 @@ void get(const Globals& globals, const GetOptions& options) {
     const bool is_all = keys.empty();
     if (is_all) keys.emplace_back("*");
     if (options.is_watch) watch(globals, options, keys);
-    const auto reply = Visit(globals).ask<api::Values>({{"keys", keys}});
+    Visit visit(globals);
+    api::Values reply = read_values(visit, keys);
     if (reply.is_clock_skewed)
         std::fputs(
             "hearsay: values may be missing: this host's clock is too far from its neighbours'; "
             "see `hearsay status`\n",
             stderr);
-    print_values(reply.values, globals, options);
-    if (!reply.is_complete && reply.values.empty() && !is_all)
+    if (options.is_raw) keep_current(reply.values);
+    if (reply.is_complete || !options.is_raw) print_values(reply.values, globals, options);
+    if (!reply.is_complete && (!is_all || options.is_raw))
         throw Stop{kExitRefused, all_of(keys) + ": not known yet, as " + kNotSynced};
     if (!reply.values.empty()) return tell_if_incomplete(reply.is_complete);
     if (!reply.is_complete)
@@ -275,7 +300,9 @@ void add_values(CLI::App& app, Globals& globals) {
     add_reconnect_flag(getting, get_options->reconnects)->needs("--watch");
     CLI::Option* const json = add_json_flag(getting, get_options->is_json);
     json->description("Print one JSON object per line");
-    getting.add_flag("--raw", get_options->is_raw, "Print only the newest value of each key")
+    getting
+        .add_flag("--raw", get_options->is_raw,
+                  "Print only the value of each key: the newest, unless it was superseded")
         ->excludes(json);
     on_run(getting, get_options, [&globals](const GetOptions& chosen) { get(globals, chosen); });
 

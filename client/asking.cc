@@ -321,11 +321,11 @@ hearsay_code hearsay_get(hearsay_client* handle, const char* key, const char** v
         if (!is_text(key) || value == nullptr)
             return handle->fail(HEARSAY_BAD_ARGUMENT, "a key and a place for its value are needed");
         *value = nullptr;
-        const hearsay_code code =
-            handle->ask(operation_member<api::Values>() + "," + list_member("keys", &key, 1));
+        const hearsay_code code = hearsay::client::ask_until_synced(
+            *handle, operation_member<api::Values>() + "," + list_member("keys", &key, 1));
         if (code != HEARSAY_OK) return code;
         const auto reply = read_reply<api::Values>(handle->reply);
-        if (reply.values.empty()) return code;
+        if (reply.values.empty() || reply.values.front().is_superseded) return code;
         handle->value = reply.values.front().text.value_or("");
         *value = handle->value.c_str();
         return code;

@@ -560,8 +560,9 @@ hearsay_code hearsay_set(hearsay_client* handle, const char* key, const char* va
                          const hearsay_set_options* options);
 /* What this host has set. */
 hearsay_code hearsay_unset(hearsay_client* handle, const char* key);
-/* What any host has said last; `*value` is NULL if none says anything. This is no lock: two hosts
- * may say different things, and hearsay_watch() gives both. */
+/* What any host has set last; `*value` is NULL if nothing is set, or only what a later set has
+ * superseded. Waits up to 5 seconds for this host to catch up with the others, and is then refused
+ * with "not_synced". This is no lock: hearsay_watch() gives the value of each host. */
 hearsay_code hearsay_get(hearsay_client* handle, const char* key, const char** value);
 /* All that hosts say of these keys, patterns as of hearsay_subscribe(), comes from hearsay_next()
  * as HEARSAY_VALUE: first what there is, then each change. When the daemon was away, all comes
@@ -577,10 +578,14 @@ hearsay_code hearsay_watch(hearsay_client* handle, const char* const* keys, size
 /* Adds patterns ('*' any run of characters, '?' one). Messages then come from hearsay_next(). */
 hearsay_code hearsay_subscribe(hearsay_client* handle, const char* const* topics, size_t count);
 
+/* For `ordered`: a message need not wait for an earlier one that is being repaired. With 1 the
+ * messages of each publishing connection come in order; with 0 too, unless the daemon is 0.6.0. */
+#define HEARSAY_UNORDERED (-1)
+
 typedef struct hearsay_subscribe_options {
     const char* since_id; /* first what was delivered after this message, "UID/INDEX"; NULL: no */
     uint32_t since_ms;    /* or what was delivered in the last so many milliseconds; 0: no */
-    int ordered;          /* each publishing connection's messages in the order it sent them */
+    int ordered;          /* 0, 1 or HEARSAY_UNORDERED */
 } hearsay_subscribe_options;
 
 /* The same for the first patterns of a connection, with options, which may be NULL. What was
@@ -593,7 +598,7 @@ typedef struct hearsay_follow_options {
     const char* name; /* of the reader: 1 to 64 letters, digits and . _ - @; NULL: this handle */
     uint32_t
         since_ms; /* a new name begins with what was delivered in so many milliseconds; 0: now */
-    int ordered;  /* each publishing connection's messages in the order it sent them */
+    int ordered;  /* 0, 1 or HEARSAY_UNORDERED */
     int by_hand;  /* only hearsay_confirm() says what is finished */
 } hearsay_follow_options;
 

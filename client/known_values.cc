@@ -1,8 +1,10 @@
 #include "client/known_values.h"
 
+#include <thread>
 #include <utility>
 
 #include "api/json/reader.h"
+#include "client/handle.h"
 
 namespace hearsay::client {
 namespace {
@@ -17,6 +19,23 @@ std::string deletion_event(api::Value value) {
 }
 
 }  // namespace
+
+hearsay_code ask_until_synced(hearsay_client& handle, const std::string& members) {
+    using namespace std::chrono_literals;
+    const auto end = std::chrono::steady_clock::now() + 5s;
+    while (true) {
+        const hearsay_code code = handle.ask(members);
+        if (code != HEARSAY_OK || flag_at(handle.reply, "complete")) return code;
+        if (std::chrono::steady_clock::now() >= end) break;
+        std::this_thread::sleep_for(100ms);
+    }
+    handle.fail(
+        HEARSAY_REFUSED,
+        "not known yet, as this host has not caught up with the others; see `hearsay status`");
+    handle.error_code = "not_synced";
+    handle.is_retryable = true;
+    return HEARSAY_REFUSED;
+}
 
 std::vector<std::string> KnownValues::take_reply(std::string_view reply) {
     const auto listing = api::read_leniently<api::Values>(reply);

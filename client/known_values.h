@@ -7,8 +7,13 @@
 #include <vector>
 
 #include "api/values.h"
+#include "client/hearsay.h"
 
 namespace hearsay::client {
+
+// Sends a `get` until this host has caught up, for up to five seconds. Then it is refused with
+// "not_synced", and the handle's `reply` has what is known so far.
+hearsay_code ask_until_synced(hearsay_client& handle, const std::string& members);
 
 // The values that a watch has received, so that it can report those that were deleted while the
 // daemon was away. It holds one entry for each watched value. Both functions return the lines of

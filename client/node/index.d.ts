@@ -107,7 +107,10 @@ export interface SubscribeOptions extends Abortable {
   sinceMs?: number;
   /** First replays what this host has received after the message with this id. Not together with `sinceMs`. */
   after?: string;
-  /** The messages of each publishing connection come in the order in which it sent them. */
+  /**
+   * The messages of each publishing connection come in the order in which it sent them. That is the default,
+   * unless the daemon is 0.6.0. With false, no message waits for an earlier one that is missing.
+   */
   ordered?: boolean;
   /** Called in place of the warning. What it throws ends the loop. */
   onGap?: (gap: Gap) => void;
@@ -266,6 +269,8 @@ export interface Answers {
 /** What one host says of a key. Several hosts may set the same key. */
 export interface Value extends Host {
   key: string;
+  /** A later set has replaced it. watch() sends no event when only this changes. */
+  superseded?: boolean;
   /** null, only from watch(): it has been removed. */
   value: string | null;
   host: string;
@@ -478,7 +483,12 @@ export interface Client {
   unset(key: string, options?: Abortable): Promise<void>;
   /** Sets a value for as long as the registration lasts. */
   hold(key: string, value: string, options?: Abortable): Promise<Registration>;
-  /** The values whose keys match: by key, and the newest first. */
+  /** What any host has set last, unless a later set has superseded it. It waits and fails as values() does. */
+  get(key: string, options?: Abortable): Promise<string | null>;
+  /**
+   * The values whose keys match: by key, and the newest first. It waits up to 5 seconds for this host to catch
+   * up with the others, and then fails with the code `not_synced`.
+   */
   values(pattern: string, options?: Abortable): Promise<Value[]>;
   /** The current values and then each change, also those during a daemon restart. */
   watch(pattern: string, options?: Abortable): Promise<Feed<Value>>;

@@ -28,6 +28,7 @@ const { Worker } = require("./worker");
 const ASK_OPTIONS = ["to", "sealed", "headers", "timeoutMs", "signal"];
 const PUBLISH_OPTIONS = ["to", "sealed", "headers", "lifetimeMs", "wait", "delayMs", "jobId", "jobKey", "copies"];
 const CLOSE_WAIT_MS = 30000; // for the daemon to answer for the posted messages
+const SYNC_WAIT_MS = 5000; // for this host to catch up before values are read
 
 /** @type {import("./index").connect} */
 async function connect(options = {}) {
@@ -167,7 +168,17 @@ class Client {
 
   /** @type {Api["values"]} */
   async values(pattern, options) {
-    return (await this.call("get", { keys: [pattern] }, options)).values.map(valueOf);
+    for (const end = performance.now() + SYNC_WAIT_MS; performance.now() < end;) {
+      const reply = await this.call("get", { keys: [pattern] }, options);
+      if (reply.complete) return reply.values.map(valueOf);
+      await abortable(sleep(100), options?.signal);
+    }
+    throw new HearsayError("not_synced", "not known yet, as this host has not caught up with the others", true);
+  }
+
+  /** @type {Api["get"]} */
+  async get(key, options) {
+    return (await this.values(key, options)).find((value) => !value.superseded)?.value ?? null;
   }
 
   /** @type {Api["watch"]} */
@@ -342,8 +353,8 @@ async function *changes(stream, reply) {
 }
 
 /** @param {Line} line @returns {Value} */
-function valueOf({ key, value, host, name, label, since }) {
-  return { key, value, host, name, label, since: since ? new Date(since) : null };
+function valueOf({ key, value, host, name, label, since, superseded = false }) {
+  return { key, value, host, name, label, since: since ? new Date(since) : null, superseded };
 }
 
 /**

@@ -44,6 +44,7 @@ message.
     crowd COUNT                 so many subscriptions, to u/0, u/1 and so on
     hear N                      waits for a message of one of them: its topic
     hold KEY VALUE, watch KEY
+    get KEY                     its value; - if it has none
     change                      waits for the watch's next value; - if it is deleted
     spawn                       starts a child as a process pool would, which lives for a minute: its pid
     post TOPIC COUNT            publishes without waiting for each, flushes, and closes the client
@@ -609,6 +610,21 @@ class Faults(Hosts):
                 time.sleep(0.01)  # times have milliseconds
             program = self.obeying(self.last, f"watch {key}")
             self.assertEqual([program("change"), program("change")], ["older", "newer"])
+
+    def test_get_gives_no_superseded_value_and_fails_before_the_host_has_caught_up(self):
+        self.start_hosts(2)
+        program = Program(self, self.host)
+        for host, value in ((self.host, "db1"), (self.last, "db2")):
+            with Api(host.path, PATIENCE) as api:
+                api.call("set", key="key", value=value)
+            eventually(lambda v=value: v in self.values("key") and program("get key") == v, "the value")
+        with Api(self.last.path, PATIENCE) as api:
+            api.call("unset", key="key")
+        eventually(lambda: program("get key") == "-", "the key to have no value")
+        self.last.stop()
+        self.host.stop()
+        self.host.start()
+        self.assertEqual(Program(self, self.host)("get key"), "refused not_synced")
 
     def test_value_stays_when_the_newer_of_two_holders_ends(self):
         self.start_hosts(1)

@@ -63,7 +63,7 @@ func Retryable(err error) bool {
 		return sent.Retryable
 	}
 	switch codeOf(err) {
-	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders":
+	case "busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders", "not_synced":
 		return true
 	}
 	var answer *AnswerError

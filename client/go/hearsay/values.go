@@ -14,6 +14,8 @@ type Value struct {
 	Host
 	Since   time.Time
 	Deleted bool `json:"-"` // only from a Watch
+	// Superseded means that a later Set has replaced it. A Watch sends no event when only this changes.
+	Superseded bool
 }
 
 // SetOptions configures Set.
@@ -34,11 +36,37 @@ func (c *Client) Unset(ctx context.Context, key string) error {
 	return c.Call(ctx, "unset", request{"key": key}, nil)
 }
 
-// Values lists the values whose keys match a pattern: by key, and the newest first.
+// Get returns what any host has set last for a key. It reports false if nothing is set, or only
+// what a later Set has superseded. It waits and fails as Values does.
+func (c *Client) Get(ctx context.Context, key string) (string, bool, error) {
+	values, err := c.Values(ctx, key)
+	if len(values) == 0 || values[0].Superseded {
+		return "", false, err
+	}
+	return values[0].Value, true, nil
+}
+
+// Values lists the values whose keys match a pattern: by key, and the newest first. It waits up to
+// 5 seconds for this host to catch up with the others, and then fails with the code "not_synced".
 func (c *Client) Values(ctx context.Context, pattern string) ([]Value, error) {
-	var reply struct{ Values []Value }
-	err := c.Call(ctx, "get", request{"keys": []string{pattern}}, &reply)
-	return reply.Values, err
+	for end := time.Now().Add(5 * time.Second); time.Now().Before(end); {
+		var reply struct {
+			Values   []Value
+			Complete bool
+		}
+		if err := c.Call(ctx, "get", request{"keys": []string{pattern}}, &reply); err != nil {
+			return nil, err
+		}
+		if reply.Complete {
+			return reply.Values, nil
+		}
+		select {
+		case <-time.After(100 * time.Millisecond):
+		case <-ctx.Done():
+			return nil, ctx.Err()
+		}
+	}
+	return nil, &Error{"not_synced", "not known yet, as this host has not caught up with the others"}
 }
 
 // Hold sets a value until the result is closed or the program ends, also over daemon restarts.

@@ -101,11 +101,15 @@ class AsyncClient(_Operations):
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         return await self.call(op, payload, **keys)
 
+    async def _sleep(self, seconds: float) -> None:
+        import asyncio
+        await asyncio.sleep(seconds)
+
     async def _await_outbox(self, until: bytes) -> None:
         await self._outbox.wait_async(until)
 
     async def subscribe(self, *topics: str, name: str | None = None, since: str | Duration | None = None,
-                        ordered: bool = False) -> AsyncSubscription:
+                        ordered: bool | None = None) -> AsyncSubscription:
         """As hearsay.subscribe(), and with a `name` as hearsay.follow_async(). `async for` gives the messages."""
         return await self._open(AsyncSubscription(topics, self._path, self._restart_wait, since, ordered, True, name))
 

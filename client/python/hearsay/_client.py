@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+import time
 import weakref
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import TracebackType
@@ -88,7 +89,7 @@ class Client:
         return reply
 
     def subscribe(self, *topics: str, name: str | None = None, since: str | Duration | None = None,
-                  ordered: bool = False) -> Subscription:
+                  ordered: bool | None = None) -> Subscription:
         """As hearsay.subscribe(), and with a `name` as hearsay.follow(). A loop gives the messages. It goes on when
         the daemon is restarted, unless this client has `reconnect=False`."""
         self._check_open()
@@ -189,6 +190,9 @@ class Client:
 
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
         return self.call(op, payload, **keys)
+
+    async def _sleep(self, seconds: float) -> None:
+        time.sleep(seconds)
 
     async def _await_outbox(self, until: bytes) -> None:
         self._outbox.wait(until)

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 _DENIALS = ("forbidden", "reserved")  # error codes after which a retry is of no use
 # The codes that are `retryable` in a Refused that is made here. A reply says that itself.
-_TRANSIENT = ("busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders")
+_TRANSIENT = ("busy", "leaving", "too_many_clients", "no_network", "clock_skewed", "no_responders", "not_synced")
 
 _log = logging.getLogger("hearsay")
 

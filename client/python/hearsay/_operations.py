@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import base64
 import functools
+import time
 from collections.abc import Callable, Coroutine, Iterable, Mapping
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 
@@ -19,6 +20,7 @@ if TYPE_CHECKING:
 _Result = TypeVar("_Result")
 
 _JOBS_MAX = 1000  # in one request or reply
+_SYNC_WAIT = 5.0  # seconds
 _UNSET: Any = ...  # an argument that was left out
 
 
@@ -35,11 +37,14 @@ def _blocking(method: Callable[Concatenate[Any, _Arguments], Coroutine[Any, Any,
 
 
 class _Operations:
-    """Each method uses nothing of its object but these three, since Client borrows it."""
+    """Each method uses nothing of its object but these four, since Client borrows it."""
 
     _outbox: _Outbox
 
     async def _await_outbox(self, until: bytes) -> None:
+        raise NotImplementedError
+
+    async def _sleep(self, seconds: float) -> None:
         raise NotImplementedError
 
     async def _call(self, op: str, payload: bytes = b"", **keys: Any) -> dict[str, Any]:
@@ -217,16 +222,20 @@ class _Operations:
         await self._call("unset", key=key)
 
     async def get(self, key: str) -> str | None:
-        """What any host has said last of this key; None when none says anything.
+        """What any host has set last for this key; None if nothing is set, or only what a later set has superseded.
 
-        This is no lock: two hosts may say different things, and values() shows both.
+        It waits and fails as values() does. This is no lock: values() shows the value of each host.
         """
-        return next((value.value for value in await _Operations.values(self, key)), None)
+        return next((value.value for value in await _Operations.values(self, key) if not value.superseded), None)
 
     async def values(self, *keys: str) -> list[Value]:
         """All that hosts say of these keys, patterns as for subscribe(), or of all: by key, the newest
-        first."""
-        reply = await self._call("get", keys=_words(keys) or None)
+        first. Waits up to 5 seconds for this host to catch up, and then raises Refused (`not_synced`)."""
+        end = time.monotonic() + _SYNC_WAIT
+        while not (reply := await self._call("get", keys=_words(keys) or None))["complete"]:
+            if time.monotonic() >= end:
+                raise Refused("not_synced", "not known yet, as this host has not caught up with the others")
+            await self._sleep(0.1)
         return [_value_of(line) for line in reply["values"]]
 
     async def members(self) -> list[dict[str, Any]]:

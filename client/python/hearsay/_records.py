@@ -81,6 +81,8 @@ class Value:
     label: str
     since: datetime.datetime | None
     until: datetime.datetime | None  # when it ends by itself
+    # A later set has replaced it. A watch sends no event when only this changes.
+    superseded: bool = dataclasses.field(default=False, compare=False)
     _is_held = False                 # only a watch sets it; it is no field
 
 
@@ -128,7 +130,8 @@ def _kept_of(line: dict[str, Any]) -> Kept:
 
 def _value_of(line: dict[str, Any]) -> Value:
     since, until = (line.get(key) and _time_of(line[key]) for key in ("since", "until"))
-    return Value(line["key"], line["value"], line["host"], line["name"], line["label"], since, until)
+    return Value(line["key"], line["value"], line["host"], line["name"], line["label"], since, until,
+                 line.get("superseded", False))
 
 
 def _message_of(line: dict[str, Any], payload: bytes) -> Message:

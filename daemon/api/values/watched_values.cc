@@ -32,7 +32,8 @@ std::vector<const gossip::Value*> find_values(const NodePort& target, const Topi
                !target.allows(value->host, config::acl_topic_of_key(value->key));
     });
     std::ranges::stable_sort(values, [](const gossip::Value* a, const gossip::Value* b) {
-        return std::tie(a->key, b->since_ms) < std::tie(b->key, a->since_ms);
+        return std::tie(a->key, a->is_superseded, b->since_ms) <
+               std::tie(b->key, b->is_superseded, a->since_ms);
     });
     return values;
 }
@@ -47,7 +48,8 @@ api::Value listed_value(const gossip::Value& value, MemberNames& names) {
             .label = host.label,
             .since = utc_text(value.since_ms),
             .until = utc_text_if_set(value.until_ms),
-            .is_held = value.is_held};
+            .is_held = value.is_held,
+            .is_superseded = value.is_superseded};
 }
 
 void WatchedValues::watch(TopicPatterns wanted, const std::vector<const gossip::Value*>& told,

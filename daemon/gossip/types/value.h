@@ -22,6 +22,8 @@ struct Value {
     std::uint64_t until_ms = 0;  // 0: until it is unset
     bool is_set = true;          // false: it was unset
     bool is_held = false;        // by a running program: gone with its host
+    // A later `set` has replaced it. Board::list() works that out; it is not signed or sent.
+    mutable bool is_superseded = false;
 
     bool operator==(const Value&) const = default;
 };

@@ -384,6 +384,15 @@ static void print_change(void) {
         printf("%.*s\n", (int)item.payload_size, (const char*)item.payload);
 }
 
+static void print_value(hearsay_client* client, const char* key) {
+    const char* value = NULL;
+    const hearsay_code code = hearsay_get(client, key, &value);
+    if (code == HEARSAY_OK)
+        puts(value == NULL ? "-" : value);
+    else
+        report(client, code);
+}
+
 static void spawn(void) {
     const pid_t child = fork();
     if (child == 0) _exit((int)sleep(60));
@@ -412,6 +421,8 @@ static int obey_queues_and_values(hearsay_client* client, const char* verb, cons
         manage(client, "queue.jobs", first, NULL, NULL, "\"topic\":\"");
     else if (strcmp(verb, "queues") == 0)
         manage(client, "queues", NULL, NULL, NULL, "\"name\":\"");
+    else if (strcmp(verb, "get") == 0)
+        print_value(client, first);
     else if (strcmp(verb, "revoke") == 0)
         revoke_first(client, first);
     else if (strcmp(verb, "hold") == 0)

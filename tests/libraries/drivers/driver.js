@@ -111,6 +111,7 @@ async function main() {
     },
     hold: async (key, value) => void await client.hold(key, value),
     watch: async (key) => void (watch = await client.watch(key)),
+    get: async (key) => await client.get(key) ?? "-",
     change: async () => (await next(watch)).value ?? "-",
     spawn: () => spawn("sleep", ["60"], { stdio: "ignore" }).pid,
     async pour(topic, count, size) {

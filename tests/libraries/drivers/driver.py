@@ -109,6 +109,8 @@ for line in sys.stdin:
             holds.enter_context(hearsay.hold(*words))
         elif verb == "watch":
             values = hearsay.watch(words[0])
+        elif verb == "get":
+            said = client.get(words[0]) or "-"
         elif verb == "change":
             said = next(values).value or "-"
         elif verb == "spawn":

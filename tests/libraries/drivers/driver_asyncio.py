@@ -176,6 +176,9 @@ class Driver:
     async def leave(self):
         await self.responder.drain()
 
+    async def get(self, key):
+        return await self.client.get(key) or "-"
+
     async def hold(self, key, value):
         await self.holds.enter_async_context(self.client.hold(key, value))
 

@@ -128,18 +128,21 @@ TEST_CASE("values are watched until hearsayd ends") {
     CHECK_THAT(json, Catch::Contains(R"("key":"db/primary","value":null)"));
 }
 
-TEST_CASE("the last line of a raw watch is the newest value that stands, or empty") {
-    FakeDaemon daemon([](FakeConnection& connection) {
+TEST_CASE("the last line of a raw watch is the value of its key, or empty") {
+    const bool is_held = GENERATE(false, true);
+    FakeDaemon daemon([&](FakeConnection& connection) {
         const auto older = [](std::string value) {
             return value.replace(value.find("2026"), 4, "2025");
         };
-        connection.answer(connection.line(), R"("ok":true,"complete":true,"values":[{)" +
-                                                 value_of("db4", "k", R"("db4")") + ",{" +
-                                                 older(value_of("db3", "k", R"("db3")")) + "]");
-        for (const char* const host : {"db4", "db3"})
-            connection.send(R"({"event":"value",)" + value_of(host, "k", "null") + "\n");
+        std::string first = older(value_of("db3", "k", R"("db3")"));
+        if (is_held) first.replace(first.find("false"), 5, "true");
+        for (int request = 0; request < 2; ++request)  // the first waits for the host to catch up
+            connection.answer(connection.line(),
+                              R"("ok":true,"complete":true,"values":[{)" + first + "]");
+        for (const char* const value : {R"("db4")", "null"})
+            connection.send(R"({"event":"value",)" + value_of("db4", "k", value) + "\n");
     });
-    CHECK(ask(daemon, "get k --watch --raw").out == "db4\ndb3\n\n");
+    CHECK(ask(daemon, "get k --watch --raw").out == (is_held ? "db3\ndb4\ndb3\n" : "db3\ndb4\n\n"));
 }
 
 TEST_CASE("a dash is a value, and is refused if input is given") {

@@ -1,9 +1,11 @@
 #include "daemon/gossip/statements/values/board.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "base/byte_io.h"
 #include "base/utf8.h"
+#include "config/text/value_keys.h"
 #include "daemon/gossip/statements/clock.h"
 #include "wire/signed_bytes.h"
 
@@ -35,7 +37,8 @@ void Board::begin(ByteView saved, Now now) {
         auto value = SignedValue::parse(reader.bytes(size));
         if (!value || value->says.host != core_.self_id) continue;
         if (config::is_routing_key(value->says.key)) tell_event(value->says);
-        if (value->says.is_set || !is_over(value->says, now.wall)) table_.put(std::move(*value));
+        if (value->says.is_set || is_marker_key(value->says.key) || !is_over(value->says, now.wall))
+            table_.put(std::move(*value));
     }
     if (table_.size() == 0) return;
     sign_at_ = now.monotonic;
@@ -57,7 +60,8 @@ Bytes Board::save() const {
 
 std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
     const bool is_routing = config::is_routing_key(order.key);
-    if (!wire::is_valid_topic(order.key) || (is_routing && !order.is_of_daemon))
+    if (!wire::is_valid_topic(order.key) || (is_routing && !order.is_of_daemon) ||
+        is_marker_key(order.key))
         return refusals::kBadKey;
     if (!is_utf8(order.text)) return refusals::kBadValue;
     if (order.key.size() + order.text.size() > Value::kSizeMax) return refusals::kValueTooLarge;
@@ -78,9 +82,63 @@ std::optional<Refusal> Board::set(const ValueOrder& order, Now now) {
             return refusals::kTooManyValues;
     }
     ordered_.insert(order.key);
-    say({core_.self_id, order.key, order.text, 0, now.wall.ms, order.until_ms, true, order.is_held},
+    const std::uint64_t since_ms = supersede_others(order.key, now);
+    say({core_.self_id, order.key, order.text, 0, since_ms, order.until_ms, true, order.is_held},
         now);
     return std::nullopt;
+}
+
+// Only a host that may set a key has a say in it. A date in the future would outweigh later sets.
+std::optional<Supersession> Board::trusted_supersession(const Value& record, WallTime now) const {
+    const auto said = supersession_by(record);
+    if (!said || said->until_ms > now.ms + whole_ms(core_.config.flood.clock_skew_max) ||
+        keeping_.refusal(record.host, said->key))
+        return std::nullopt;
+    return said;
+}
+
+// Returns the date for a new value: after all that this host has seen, whatever its clock says.
+std::uint64_t Board::supersede_others(const std::string& key, Now now) {
+    if (!config::has_one_value(key)) return now.wall.ms;
+    std::uint64_t since_ms = now.wall.ms;
+    std::uint64_t replaced_ms = 0;
+    for (const std::string& each : {key, marker_key_of(key)})
+        for (const Value* const record : table_.with_key(each)) {
+            if (!trusted_supersession(*record, now.wall)) continue;
+            const bool is_own = record->host == core_.self_id;
+            if (!is_own || each != key) since_ms = std::max(since_ms, record->since_ms + 1);
+            if (!is_own && can_be_superseded(*record))
+                replaced_ms = std::max(replaced_ms, record->since_ms);
+        }
+    if (replaced_ms != 0) mark_superseded(key, replaced_ms, now);
+    return since_ms;
+}
+
+// The owner of a superseded value says so itself, since the other host may leave for good.
+void Board::yield_to(const Value& record, Now now) {
+    const auto said = trusted_supersession(record, now.wall);
+    const SignedValue* const own =
+        said ? table_.find(core_.self_id, std::string(said->key)) : nullptr;
+    if (own != nullptr && can_be_superseded(own->says) && own->says.since_ms <= said->until_ms)
+        mark_superseded(own->says.key, own->says.since_ms, now);
+}
+
+void Board::mark_superseded(const std::string& key, std::uint64_t until_ms, Now now) {
+    const std::string marker = marker_key_of(key);
+    const SignedValue* const known = table_.find(core_.self_id, marker);
+    const bool is_news = known == nullptr ? table_.count_of(core_.self_id) < kRecordsMax
+                                          : known->says.since_ms < until_ms;
+    if (!is_news || keeping_.refuse_own(marker)) return;
+    const std::uint64_t renewed_until_ms = now.wall.ms + whole_ms(kMarkerLifetime);
+    say({core_.self_id, marker, key, 0, until_ms, renewed_until_ms, false, false}, now);
+}
+
+// Markers without a value give way to new keys and routes, which need the records more.
+bool Board::is_renewed(const Value& own, WallTime now) const {
+    if (own.is_set || !is_marker_key(own.key)) return own.is_set;
+    const SignedValue* const value = table_.find(core_.self_id, own.text);
+    return (value != nullptr && value->says.is_set) ||
+           (own.until_ms > now.ms && table_.count_of(core_.self_id) < kRecordsMax / 2);
 }
 
 std::optional<Refusal> Board::unset(const std::string& key, Now now) {
@@ -118,6 +176,7 @@ bool Board::is_ahead(const Value& value, WallTime now) const {
 
 std::vector<const Value*> Board::list(Now now) const {
     std::vector<const Value*> result;
+    std::unordered_map<std::string_view, std::uint64_t> superseded_until;
     for (const SignedValue* value : table_.all()) {
         const Value& says = value->says;
         const bool is_current = says.until_ms == 0 || says.until_ms > now.wall.ms;
@@ -125,7 +184,12 @@ std::vector<const Value*> Board::list(Now now) const {
         if (says.is_set && is_current && stands && keeping_.is_heard(says.host) &&
             !config::is_routing_key(says.key))
             result.push_back(&says);
+        if (const auto said = stands ? trusted_supersession(says, now.wall) : std::nullopt)
+            superseded_until[said->key] = std::max(superseded_until[said->key], said->until_ms);
     }
+    for (const Value* const value : result)
+        value->is_superseded =
+            can_be_superseded(*value) && value->since_ms <= superseded_until[value->key];
     return result;
 }
 
@@ -160,7 +224,7 @@ void Board::begin_listening(Now now) {
     if (has_listened_ || is_listening_ || !can_listen()) return;
     is_listening_ = true;
     for (const SignedValue* value : table_.of(core_.self_id))
-        if (value->says.is_set && value->says.version + kAgeMs < now.wall.ms)
+        if (is_renewed(value->says, now.wall) && value->says.version + kAgeMs < now.wall.ms)
             sign(value->says, now.wall.ms - kAgeMs, now);
 }
 
@@ -184,8 +248,10 @@ void Board::sign_again(Now now) {
             continue;
         }
         const bool is_sure = has_listened_ || ordered_.contains(says.key);
-        if (!says.is_set || (!is_sure && says.until_ms <= core_.started_wall.ms)) continue;
-        const std::uint64_t ends = says.until_ms == 0 ? UINT64_MAX : says.until_ms;
+        const std::uint64_t until_ms = says.is_set ? says.until_ms : 0;
+        if (!is_renewed(says, now.wall) || (!is_sure && until_ms <= core_.started_wall.ms))
+            continue;
+        const std::uint64_t ends = until_ms == 0 ? UINT64_MAX : until_ms;
         const std::uint64_t due =
             is_sure ? std::min(says.version + whole_ms(kSignAgain), ends) : ends;
         if (due <= now.wall.ms) {
@@ -226,7 +292,8 @@ void Board::handle_decided(Now now) {
 
 void Board::sweep(Now now) {
     table_.erase_if([&](const Value& value) {
-        return is_over(value, now.wall) && (value.host != core_.self_id || !value.is_set);
+        return is_over(value, now.wall) &&
+               (value.host != core_.self_id || !is_renewed(value, now.wall));
     });
     std::erase_if(ordered_, [&](const auto& key) { return !table_.find(core_.self_id, key); });
     std::erase_if(rates_, [&](const auto& entry) {
@@ -361,6 +428,7 @@ void Board::handle_verdict(std::uint64_t key, bool is_valid, Now now) {
         tell_event(*evicted);
         table_.erase(*evicted);
     }
+    yield_to(value.says, now);
     take(std::move(value), checked->known_by, now);
 }
 

@@ -6,6 +6,7 @@
 #include "daemon/gossip/statements/access/keeping.h"
 #include "daemon/gossip/statements/checks.h"
 #include "daemon/gossip/statements/comparison.h"
+#include "daemon/gossip/statements/values/supersession.h"
 #include "daemon/gossip/statements/values/value_table.h"
 
 namespace hearsay::gossip {
@@ -52,7 +53,8 @@ public:
     void begin(ByteView saved, Now now);
     std::optional<Refusal> set(const ValueOrder& order, Now now);
     std::optional<Refusal> unset(const std::string& key, Now now);
-    // Set and not over, by hosts that belong to the network: by host, then key.
+    // Set and not over, by hosts that belong to the network: by host, then key. It brings their
+    // `is_superseded` up to date.
     std::vector<const Value*> list(Now now) const;
     bool has_record(const crypto::NodeId& host, const std::string& key) const {
         return table_.find(host, key) != nullptr;
@@ -96,6 +98,11 @@ private:
     const Value* value_to_evict_for(const crypto::NodeId& host) const;
     bool has_room_for(const Value& value) const;
     bool is_ahead(const Value& value, WallTime now) const;
+    bool is_renewed(const Value& own, WallTime now) const;
+    std::optional<Supersession> trusted_supersession(const Value& record, WallTime now) const;
+    std::uint64_t supersede_others(const std::string& key, Now now);
+    void yield_to(const Value& record, Now now);
+    void mark_superseded(const std::string& key, std::uint64_t until_ms, Now now);
     void say(Value value, Now now);
     void sign(Value value, std::uint64_t version, Now now);
     bool can_listen() const;
@@ -125,9 +132,9 @@ private:
     Checks<Version, SignedValue> checks_;
     std::map<crypto::NodeId, TokenBucket> rates_;
     std::optional<Instant> save_at_;
-    std::optional<Instant> sign_at_;   // own values: again, or their time is over
-    std::optional<Instant> sweep_at_;  // what nobody signs any more
-    std::set<std::string> ordered_;    // keys that were set or unset here since the start
+    std::optional<Instant> sign_at_;     // own values: again, or their time is over
+    std::optional<Instant> sweep_at_;    // what nobody signs any more
+    std::set<std::string> ordered_;      // keys that were set or unset here since the start
     std::set<std::string> daemon_keys_;  // ValueOrder::is_of_daemon
     Places routing_news_;
     bool has_listened_ = false;

@@ -153,4 +153,11 @@ std::vector<const SignedValue*> ValueTable::of(const crypto::NodeId& host) const
     return result;
 }
 
+std::vector<const Value*> ValueTable::with_key(const std::string& key) const {
+    std::vector<const Value*> result;
+    for (const auto& [host, count] : counts_)
+        if (const SignedValue* const value = find(host, key)) result.push_back(&value->says);
+    return result;
+}
+
 }  // namespace hearsay::gossip

@@ -49,6 +49,8 @@ public:
     // By host, then key.
     std::vector<const SignedValue*> all() const;
     std::vector<const SignedValue*> of(const crypto::NodeId& host) const;
+    // By host. Takes time in the number of hosts.
+    std::vector<const Value*> with_key(const std::string& key) const;
 
 private:
     using Place = std::pair<crypto::NodeId, std::string>;

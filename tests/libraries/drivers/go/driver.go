@@ -298,6 +298,12 @@ func (d *driver) obey(words []string) (said string, err error) {
 		_, err = d.client.Hold(ctx, topic, word)
 	case "watch":
 		d.watch, err = d.client.Watch(ctx, topic)
+	case "get":
+		value, isSet, err := d.client.Get(ctx, topic)
+		if !isSet {
+			value = "-"
+		}
+		return value, err
 	case "change":
 		value, err := d.watch.Next(ctx)
 		return listed([]string{value.Value}), err
