@@ -42,16 +42,16 @@ struct SubscribeOptions {
     bool is_raw = false;
     bool is_lines = false;
     std::string since;
-    bool is_ordered = false;
+    bool is_unordered = false;
     bool reconnects = false;
     std::string follow;  // "true" without a name, as CLI11 gives it
 
     bool follows() const { return !follow.empty(); }
     bool is_durable() const { return follows() && follow != "true"; }
     std::optional<std::string> exec;
-    std::size_t exec_jobs = 4;
-    std::string exec_timeout;  // empty: the default
-    std::string once;          // as `follow`
+    std::size_t exec_jobs = 0;  // 0: the default
+    std::string exec_timeout;   // empty: the default
+    std::string once;           // as `follow`
     std::optional<std::string> group;
     std::optional<std::string> queue;
     std::uint32_t attempts = 0;   // 0: the daemon's default
@@ -61,6 +61,12 @@ struct SubscribeOptions {
     int final_exit_code = 0;
 
     bool is_worker() const { return group || queue; }
+    // Messages and events run in their order. The jobs of a worker have none.
+    std::size_t jobs() const { return exec_jobs != 0 ? exec_jobs : is_worker() ? 4 : 1; }
+    Subscription subscription() const {
+        if (is_durable()) return Subscription::durable;
+        return follows() ? Subscription::following : Subscription::plain;
+    }
 };
 
 std::string_view payload_of(const hearsay_item& item) {
@@ -127,15 +133,11 @@ void print_event(const hearsay_item& item, const SubscribeOptions& options, cons
     std::printf("%s\n", line.c_str());
 }
 
-// A queue would start and kill a job that is too long again and again for a day, so its limit is
-// only for commands that hang.
 ExecOptions exec_options(const SubscribeOptions& options) {
-    ExecOptions chosen{split_words("--exec", *options.exec), options.exec_jobs};
+    ExecOptions chosen{split_words("--exec", *options.exec), options.jobs()};
     chosen.final_exit_code = options.final_exit_code;
     if (!options.exec_timeout.empty())
         chosen.timeout = duration_argument("--exec-timeout", options.exec_timeout);
-    else if (options.queue)
-        chosen.timeout = std::chrono::hours(1);
     return chosen;
 }
 
@@ -152,6 +154,7 @@ Milliseconds confirm_timeout(const SubscribeOptions& options) {
 void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimits& limits,
                 const Painter& paint) {
     std::uint64_t seen = 0;
+    bool has_gap = false;
     std::vector<std::string> printed;  // and not confirmed
     const auto confirm_printed = [&](Client& client) {
         if (std::fflush(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
@@ -175,6 +178,7 @@ void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimit
         if (!item && limits.end && Clock::now() >= *limits.end) break;
         if (!item) continue;
         if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
+            has_gap |= is_real_gap(*item);
             options.is_json ? print_missing_json(*item) : platform::print_missing(*item);
             continue;
         }
@@ -188,6 +192,7 @@ void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimit
     if (const int signal = os::deferred_signal()) throw Stop{os::kExitBySignal + signal, ""};
     if (options.follows()) visit.use([](Client& client) { client.confirm(); });
     if (seen < options.count) throw too_few(seen, options.count, options.timeout);
+    if (has_gap) throw had_gaps();
 }
 
 // For a durable subscriber that ends early. If the daemon does not answer, the last messages come
@@ -221,7 +226,7 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
                      exec_options(options).words);
     try {
         if (options.exec)
-            run_for_each(visit, exec_options(options), limits, options.follows(),
+            run_for_each(visit, exec_options(options), limits, options.subscription(),
                          once ? &*once : nullptr);
         else
             print_each(visit, options, limits, globals.paint);
@@ -250,18 +255,19 @@ void add_stream_options(CLI::App& verb, SubscribeOptions& options) {
                 "topics; no shell is used")
             ->type_name("COMMAND")
             ->excludes(json);
-    verb.add_option("--exec-jobs", options.exec_jobs, "Run at most N commands at once (default: 4)")
+    verb.add_option("--exec-jobs", options.exec_jobs,
+                    "Run at most N commands at once (default: 1, or 4 for a worker)")
         ->check(CLI::Range(1, 256))
         ->type_name("N")
         ->needs(exec);
     add_duration(verb, "--exec-timeout", options.exec_timeout,
-                 "Stop a command of --exec that runs for longer than this (default: 30s)")
+                 "Stop a command of --exec that runs for longer than this (default: 1h)")
         ->needs(exec);
 }
 
 // The id of a message, a duration, or a date and time. Views into `options`.
 hearsay_subscribe_options subscribe_options(const SubscribeOptions& options) {
-    hearsay_subscribe_options result{nullptr, 0, options.is_ordered ? 1 : 0};
+    hearsay_subscribe_options result{nullptr, 0, options.is_unordered ? HEARSAY_UNORDERED : 1};
     const std::string& since = options.since;
     if (since.empty()) return result;
     const auto slash = since.find('/');
@@ -301,7 +307,7 @@ hearsay_group_options group_options(const SubscribeOptions& options) {
         throw CLI::ValidationError(
             options.queue ? "--queue" : "--group",
             "remembers its position; with it, --since takes a time, at which a new group starts");
-    return {static_cast<std::uint32_t>(options.exec_jobs),
+    return {static_cast<std::uint32_t>(options.jobs()),
             static_cast<std::uint32_t>(confirm_timeout(options).count()), options.attempts,
             how.since_ms};
 }
@@ -338,7 +344,8 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
         return verb.add_option(name, value, help)
             ->type_name("NAME")
             ->excludes("--follow")
-            ->excludes("--ordered");
+            ->excludes("--ordered")
+            ->excludes("--unordered");
     };
     add_kind(
         "--queue", options.queue,
@@ -348,10 +355,6 @@ void add_group_options(CLI::App& verb, SubscribeOptions& options) {
              "Be a worker of the queue group NAME: each message goes to one worker, and waits in "
              "memory only for its lifetime; needs --exec")
         ->excludes("--queue");
-    verb.get_option("--exec-timeout")
-        ->description(
-            "Stop a command of --exec that runs for longer than this (default: 30s, or 1h with "
-            "--queue)");
     verb.add_option("--attempts", options.attempts,
                     "Mark a job as failed after N attempts (default: 35 with --queue, which takes "
                     "about a day; 5 with --group)")
@@ -425,13 +428,19 @@ void add_subscribe(CLI::App& app, Globals& globals) {
                  "First replay the stored messages that arrived after the message ID, within the "
                  "last DURATION, or since TIME")
         ->type_name("ID|DURATION|TIME");
-    verb.add_flag("--ordered", options->is_ordered,
-                  "Deliver the messages of each publishing connection in the order in which it "
-                  "sent them. Messages of different connections, such as two `hearsay publish` "
-                  "commands, and durable messages are not ordered");
+    verb.add_flag("--ordered")
+        ->description(
+            "Deliver the messages of each publishing connection in the order in which it "
+            "sent them (default). Messages of different connections, such as two `hearsay "
+            "publish` commands, and durable messages are not ordered");
+    verb.add_flag(
+            "--unordered", options->is_unordered,
+            "Deliver each message at once, without waiting for an earlier one that is missing")
+        ->excludes("--ordered");
     verb.add_flag("--follow", options->follow,
                   "Resume after a daemon restart, with repeats only after a crash; "
-                  "--follow=NAME also resumes after a restart of this command")
+                  "--follow=NAME also resumes after a restart of this command, and retries a "
+                  "command of --exec until it succeeds")
         ->type_name("NAME");
     add_group_options(verb, *options);
     on_run(verb, options, [&globals](const SubscribeOptions& chosen) {

@@ -23,7 +23,7 @@ void Listening::subscribe(const char* const* topics, std::size_t count,
     if (topics_.empty()) {
         since_id_ = options == nullptr || options->since_id == nullptr ? "" : options->since_id;
         since_ms_ = options == nullptr ? 0 : options->since_ms;
-        is_ordered_ = options != nullptr && options->ordered != 0;
+        ordered_ = options == nullptr ? 0 : options->ordered;
         began_ = Clock::now();
         began_uptime_ms_ = uptime_ms() - since_ms_;
         last_id_.clear();
@@ -54,7 +54,7 @@ std::string Listening::request_after(const std::string& id) const {
     for (const std::string& topic : topics_) topics.push_back(topic.c_str());
     std::string request = topics_request("subscribe", topics.data(), topics.size());
 
-    hearsay_subscribe_options options{nullptr, 0, is_ordered_ ? 1 : 0};
+    hearsay_subscribe_options options{nullptr, 0, ordered_};
     if (!id.empty() || !since_id_.empty()) {
         options.since_id = id.empty() ? since_id_.c_str() : id.c_str();
     } else {

@@ -41,7 +41,7 @@ private:
     std::vector<std::string> topics_;
     std::string since_id_;
     std::uint32_t since_ms_ = 0;
-    bool is_ordered_ = false;
+    int ordered_ = 0;  // as in hearsay_subscribe_options
     bool has_events_ = false;
     Clock::time_point began_{};
     std::int64_t began_uptime_ms_ = 0;  // less since_ms_, so it can be negative

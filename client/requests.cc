@@ -127,7 +127,12 @@ bool add_subscribe_options(const hearsay_subscribe_options& options, std::string
     } else if (options.since_ms > 0) {
         request += R"(,"since":)" + seconds_text(options.since_ms);
     }
-    if (options.ordered != 0) request += R"(,"ordered":true)";
+    const bool is_unordered = options.ordered == HEARSAY_UNORDERED;
+    if (options.ordered != 0)
+        request += is_unordered ? R"(,"ordered":false)" : R"(,"ordered":true)";
+    // Without an age, a daemon of 0.6.0 would drop what a slow reader has no room for.
+    if (is_unordered && options.since_id == nullptr && options.since_ms == 0)
+        request += R"(,"since":0)";
     return true;
 }
 

@@ -4,9 +4,12 @@
 #include <csignal>
 #include <cstdio>
 
+#include "api/json/reader.h"
 #include "cli/exec/once_events.h"
+#include "cli/exec/retries.h"
 #include "cli/shared/sending.h"
 #include "cli/shared/waiting.h"
+#include "config/text/timestamp.h"
 #include "platform/connection.h"
 #include "platform/message_job.h"
 #include "platform/missing.h"
@@ -33,40 +36,101 @@ os::Job job_for_event(const hearsay_item& item) {
     return job;
 }
 
-// How many came.
-std::uint64_t listen(Visit& visit, ExecPool& pool, const ListenLimits& limits, bool follows,
-                     OnceEvents* once) {
-    std::uint64_t seen = 0;
-    while (limits.count == 0 || seen < limits.count) {
-        pool.advance();
-        if (once != nullptr) once->advance(pool);
-        const bool has_room = !follows || pool.has_room();
-        const auto item = visit.use([&](Client& client) {
-            return has_room ? client.next(0) : std::optional<hearsay_item>();
-        });
-        if (!item) {
-            if (limits.end && Clock::now() >= *limits.end) break;
-            wait_beside(pool, visit.client(), wait_ms(limits.end), has_room, once);
-        } else if (item->kind == HEARSAY_LAGGED || item->kind == HEARSAY_GAP) {
-            platform::print_missing(*item);
-        } else {
-            os::Job job = item->kind == HEARSAY_MESSAGE ? platform::job_for_message(*item)
-                                                        : job_for_event(*item);
-            if (follows)
-                job.on_end = [&client = visit.client(),
-                              id = std::string(item->id)](const os::JobEnd&) {
-                    client.confirm(id);
-                    send_confirmations(client);
-                };
-            if (once == nullptr)
-                pool.add(std::move(job));
-            else
-                once->add(*item, std::move(job));
-            ++seen;
+bool is_newer_than(const hearsay_item& item, Clock::time_point time) {
+    const std::string date = text_at(item.line, item.kind == HEARSAY_MESSAGE ? "created" : "at");
+    const std::chrono::milliseconds made(config::parse_timestamp(date).value_or(0));
+    return std::chrono::system_clock::now().time_since_epoch() - made < Clock::now() - time;
+}
+
+// Feeds a pool at its own pace. What it has no room for stays in the daemon.
+class Feeder {
+public:
+    Feeder(Visit& visit, ExecOptions options, Subscription subscription, OnceEvents* once)
+        : visit_(visit), subscription_(subscription), once_(once), pool_(std::move(options)) {
+        if (subscription == Subscription::durable) retries_.emplace(pool_);
+    }
+
+    void run(const ListenLimits& limits) {
+        try {
+            listen(limits);
+            if (once_ != nullptr) once_->finish(pool_);
+        } catch (const Stop& stop) {
+            // The daemon has gone: what it has sent is still worked off.
+            if (stop.exit_code == kExitNotRunning) pool_.finish();
+            throw;
+        }
+        pool_.finish();
+        if (retries_ && !retries_->empty())
+            throw Stop{kExitRefused,
+                       "a command has failed; its message comes again at the next start"};
+        if (subscription_ != Subscription::plain)
+            visit_.use([](Client& client) { client.confirm(); });
+        if (seen_ < limits.count) throw too_few(seen_, limits.count, limits.timeout);
+        if (const std::size_t failed = retries_ ? retries_->skipped() : pool_.failed(); failed > 0)
+            throw Stop{kExitRefused, std::to_string(failed) + " commands failed"};
+        if (has_gap_) throw had_gaps();
+    }
+
+private:
+    bool has_room() const {
+        if (once_ != nullptr) return once_->has_room();
+        return pool_.free_places() > (retries_ ? retries_->pausing() : 0);
+    }
+
+    void listen(const ListenLimits& limits) {
+        while (true) {
+            pool_.advance();
+            if (once_ != nullptr) once_->advance(pool_);
+            if (retries_) retries_->advance();
+            const bool wants_more = limits.count == 0 || seen_ < limits.count;
+            if (!wants_more && (!retries_ || retries_->empty())) return;
+            // Without a name, what came before the end has no later chance.
+            const bool is_late = wait_ms(limits.end) == 0;
+            if (is_late && retries_) return;
+            const bool reads = wants_more && has_room();
+            const auto item = visit_.use([&](Client& client) {
+                return reads ? client.next(0) : std::optional<hearsay_item>();
+            });
+            if (is_late && reads && (!item || is_newer_than(*item, *limits.end))) return;
+            if (item) {
+                take(*item);
+                continue;
+            }
+            const int end_ms = is_late ? -1 : wait_ms(limits.end);
+            wait_beside(pool_, visit_.client(),
+                        earlier(end_ms, retries_ ? retries_->wait_ms() : -1), reads, once_);
         }
     }
-    return seen;
-}
+
+    void take(const hearsay_item& item) {
+        if (item.kind == HEARSAY_LAGGED || item.kind == HEARSAY_GAP) {
+            has_gap_ |= is_real_gap(item);
+            return platform::print_missing(item);
+        }
+        ++seen_;
+        os::Job job =
+            item.kind == HEARSAY_MESSAGE ? platform::job_for_message(item) : job_for_event(item);
+        if (subscription_ != Subscription::plain)
+            job.on_end = [&client = visit_.client(), id = std::string(item.id)](const os::JobEnd&) {
+                client.confirm(id);
+                send_confirmations(client);
+            };
+        if (once_ != nullptr)
+            once_->add(item, std::move(job));
+        else if (retries_)
+            retries_->add(std::move(job));
+        else
+            pool_.add(std::move(job));
+    }
+
+    Visit& visit_;
+    Subscription subscription_;
+    OnceEvents* once_;
+    ExecPool pool_;
+    std::optional<Retries> retries_;
+    std::uint64_t seen_ = 0;
+    bool has_gap_ = false;
+};
 
 }  // namespace
 
@@ -104,24 +168,17 @@ void send_confirmations(Client& client) {
     client.next(0);
 }
 
-void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits, bool follows,
-                  OnceEvents* once) {
-    ExecPool pool(std::move(options));
-    std::uint64_t seen = 0;
-    try {
-        seen = listen(visit, pool, limits, follows, once);
-        if (once != nullptr) once->finish(pool);
-    } catch (const Stop& stop) {
-        // The daemon has gone: what it has sent is still worked off.
-        if (stop.exit_code == kExitNotRunning) pool.finish();
-        throw;
-    }
-    pool.finish();
-    if (follows) visit.use([](Client& client) { client.confirm(); });
-    if (seen < limits.count) throw too_few(seen, limits.count, limits.timeout);
-    if (pool.failed() + pool.dropped() > 0)
-        throw Stop{kExitRefused, std::to_string(pool.failed()) + " commands failed, " +
-                                     std::to_string(pool.dropped()) + " dropped"};
+bool is_real_gap(const hearsay_item& item) {
+    const std::string reason = text_at(item.line, "reason");
+    return reason == "dropped" || (item.missed > 0 && reason != "sealed");
+}
+
+Stop had_gaps() { return {kExitRefused, "not everything has arrived, as reported before"}; }
+
+void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
+                  Subscription subscription, OnceEvents* once) {
+    Feeder feeder(visit, std::move(options), subscription, once);
+    feeder.run(limits);
 }
 
 }  // namespace hearsay::client

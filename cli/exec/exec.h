@@ -30,11 +30,21 @@ Stop too_few(std::uint64_t seen, std::uint64_t count, const std::string& timeout
 // Sends what a reader has confirmed, without taking a message or waiting for the answer.
 void send_confirmations(Client& client);
 
-// Runs the command for each message or event that comes, see ExecPool; at the end waits for those
-// still under way. Stops with 1 when one was dropped, failed or killed, or fewer than wanted came.
-// With `follows` a message is confirmed when its command has ended, and none is ever dropped: those
-// for which there is no room stay with the daemon.
+// Whether this gap or lag has certainly cost the subscriber something. A restart of the daemon, for
+// one, only may have.
+bool is_real_gap(const hearsay_item& item);
+Stop had_gaps();
+
+enum class Subscription {
+    plain,
+    following,  // a message is confirmed when its command has ended
+    durable,    // only when it has succeeded: see Retries
+};
+
+// Runs the command for each message or event, and reads the next one only when there is room for
+// it. At the end it waits for those under way. Stops with 1 after a real gap, if a command has
+// failed for good, or if fewer than wanted came.
 void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
-                  bool follows = false, OnceEvents* once = nullptr);
+                  Subscription subscription, OnceEvents* once);
 
 }  // namespace hearsay::client

@@ -85,11 +85,8 @@ bool ExecPool::add(os::Job job) {
         start(std::move(job));
         return true;
     }
-    if (waiting_.size() >= kWaitingMax || waiting_bytes_ + job.input.size() > kWaitingBytesMax) {
-        ++dropped_;
-        tell("");
+    if (waiting_.size() >= kWaitingMax || waiting_bytes_ + job.input.size() > kWaitingBytesMax)
         return false;
-    }
     waiting_bytes_ += job.input.size();
     waiting_.push_back(std::move(job));
     return true;
@@ -129,10 +126,11 @@ void ExecPool::start(os::Job job) {
         if (error != 0) end.failure = std::string("could not be run: ") + std::strerror(error);
         if (end.exit && end.exit->signal != 0)
             end.failure = "was killed by signal " + std::to_string(end.exit->signal);
+        if (!end.failure.empty()) {
+            ++failed_;
+            tell(printable(options_.words[0]) + " " + end.failure + ", for " + about);
+        }
         if (on_end) on_end(end);
-        if (end.failure.empty()) return;
-        ++failed_;
-        tell(printable(options_.words[0]) + " " + end.failure + ", for " + about);
     };
     const os::ChildOptions child{.scope = os::Scope::job,
                                  .words = options_.words,
@@ -158,8 +156,6 @@ void ExecPool::advance() {
         else if (job.on_end)
             job.on_end({"was not started in time", std::nullopt, true});
     }
-    // The rest of a burst, which came too soon after the last line.
-    if (dropped_ > dropped_told_) tell("", waiting_.empty());
 }
 
 void ExecPool::finish() {
@@ -167,27 +163,20 @@ void ExecPool::finish() {
         advance();
         pool_.wait();
     }
-    tell("", true);
+    tell("");
 }
 
-// `text` is of one command that failed; empty: only what was dropped is to be told.
-void ExecPool::tell(const std::string& text, bool is_last) {
+// `text` is of one command that failed; it is empty at the end.
+void ExecPool::tell(const std::string& text) {
     const auto now = Clock::now();
-    if (!is_last && told_at_ && now - *told_at_ < kTellInterval) {
-        untold_ += text.empty() ? 0 : 1;
+    if (!text.empty() && told_at_ && now - *told_at_ < kTellInterval) {
+        ++untold_;
         return;
     }
     if (!text.empty()) std::fprintf(stderr, "hearsay: %s\n", text.c_str());
     if (untold_ > 0) std::fprintf(stderr, "hearsay: %zu more commands failed\n", untold_);
-    if (dropped_ > dropped_told_)
-        std::fprintf(
-            stderr,
-            "hearsay: %zu dropped because %s is too slow: %zu are queued and %zu are running\n",
-            dropped_ - dropped_told_, printable(options_.words[0]).c_str(), waiting_.size(),
-            pool_.size());
-    if (!text.empty() || untold_ > 0 || dropped_ > dropped_told_) told_at_ = now;
+    told_at_ = now;
     untold_ = 0;
-    dropped_told_ = dropped_;
 }
 
 }  // namespace hearsay::client

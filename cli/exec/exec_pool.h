@@ -16,14 +16,15 @@ std::vector<std::string> split_words(const std::string& option, const std::strin
 
 struct ExecOptions {
     std::vector<std::string> words;
-    std::size_t jobs = 4;  // at most so many run at once
-    std::chrono::milliseconds timeout{30'000};
+    std::size_t jobs = 1;  // at most so many run at once
+    // Only for commands that hang: one that is stopped has failed, and may be started again.
+    std::chrono::milliseconds timeout = std::chrono::hours(1);
     int final_exit_code = 0;  // by which a worker's command fails its job for good; 0: none
 };
 
-// Promise: add() and advance() never wait, whatever the commands do. What waits is bounded by
-// kWaitingMax jobs and kWaitingBytesMax of input; what comes beyond is dropped, counted and told.
-// os::JobPool says how a command is stopped.
+// Promise: add() and advance() never wait, whatever the commands do. A subscriber adds only while
+// there is room. Workers and responders may be sent more, of which kWaitingMax jobs and
+// kWaitingBytesMax of input wait here. os::JobPool says how a command is stopped.
 //
 // Everything worth telling goes to standard error, at most once a second.
 class ExecPool {
@@ -34,7 +35,7 @@ public:
 
     explicit ExecPool(ExecOptions options);
 
-    // False: it was dropped. One that still waits at its `until` ends without having run.
+    // False: too many wait. One that still waits at its `until` ends without having run.
     bool add(os::Job job);
     // Ends the job for the question or message with this id, as its `until` would.
     void cancel(const std::string& id, const std::string& failure = "was cancelled by its asker");
@@ -55,13 +56,13 @@ public:
     // Whether another one is started at once.
     bool has_room() const { return pool_.has_room() && waiting_.empty(); }
     bool is_idle() const { return pool_.is_idle() && waiting_.empty(); }
+    std::size_t free_places() const { return has_room() ? options_.jobs - pool_.size() : 0; }
 
-    std::size_t dropped() const { return dropped_; }
     std::size_t failed() const { return failed_; }  // ended badly, or killed
 
 private:
     void start(os::Job job);
-    void tell(const std::string& text, bool is_last = false);
+    void tell(const std::string& text);
 
     ExecOptions options_;
     os::JobPool pool_;
@@ -69,8 +70,6 @@ private:
     std::deque<os::Job> waiting_;
     std::size_t waiting_bytes_ = 0;
     std::map<std::string, std::string> cancellations_;  // by `about` of all that run; empty: none
-    std::size_t dropped_ = 0;
-    std::size_t dropped_told_ = 0;
     std::size_t failed_ = 0;
     std::optional<Clock::time_point> told_at_;
     std::size_t untold_ = 0;

@@ -1,7 +1,5 @@
 #include "cli/exec/once_events.h"
 
-#include <cstdio>
-
 #include "addons/duties/duty.h"
 
 namespace hearsay::client {
@@ -26,11 +24,6 @@ void OnceEvents::add(const hearsay_item& event, os::Job job) {
     // To a host that comes, all others seem to.
     if ((kind == "member_joined" || kind == "link_up") && bids_.lookout().has_just_arrived())
         return;
-    if (waiting_.size() >= ExecPool::kWaitingMax) {
-        std::fprintf(stderr, "hearsay: the queue is full; %s is left to other hosts\n",
-                     job.about.c_str());
-        return;
-    }
     const std::string about = text_at(event.line, kind == "decided" ? "text" : "member");
     waiting_.emplace_back(std::to_string(duties::lot_of(kind, about)), std::move(job));
 }

@@ -15,6 +15,8 @@ public:
     OnceEvents(const std::string& socket, const std::string& name,
                const std::vector<std::string>& command);
 
+    // Further events wait in the daemon meanwhile.
+    bool has_room() const { return waiting_.size() < ExecPool::kWaitingMax; }
     void add(const hearsay_item& event, os::Job job);
     // Hands on those that are for this host.
     void advance(ExecPool& pool);
@@ -26,7 +28,7 @@ public:
 
 private:
     duties::Bids bids_;
-    std::deque<std::pair<std::string, os::Job>> waiting_;  // ExecPool::kWaitingMax
+    std::deque<std::pair<std::string, os::Job>> waiting_;
 };
 
 }  // namespace hearsay::client

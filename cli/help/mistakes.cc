@@ -204,8 +204,7 @@ void check_option(const Globals& globals, const TypedLine& line, const TypedOpti
                            "; write the value of " + typed.name + " as one word");
     } else if (takes_patterns(verb) && is_among("true false yes no", next)) {
         refuse_operand(next + " is no value of " + typed.name + ", which takes none; leave it out");
-    } else if (typed.name == "--follow" && line.operands.size() > 1 &&
-               next.find_first_of("/*?") == next.npos) {
+    } else if (typed.name == "--follow" && line.operands.size() > 1) {
         refuse_slip(next + " would be a topic; to name a durable subscription, write --follow=" +
                     next + ", and otherwise put the topics before --follow");
     }

@@ -18,7 +18,7 @@ _hearsay_table()
         'top') options+=([--count]='' [--interval]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--json]=flag) ;;
         'clients') options+=([--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--local]=flag [--problems]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--json]=flag); arguments=('') ;;
         'publish') options+=([--lines]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--dry-run]=flag [--sealed]=flag [--header]='' [--lifetime]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ttl]='=10s 30s 1min 5min 1h 1d 7d 30d' [--delay]='=10s 30s 1min 5min 1h 1d 7d 30d' [--job-id]='' [--job-key]='' [--copies]='' [--no-wait]=flag [--json]=flag [--queue]=queues); arguments=(topics '') ;;
-        'subscribe') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--raw]=flag [--lines]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ordered]=flag [--follow]=flag [--queue]=queues [--group]='' [--attempts]='' [--confirm-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--grace]='=10s 30s 1min 5min 1h 1d 7d 30d' [--cut-off-wait]='=10s 30s 1min 5min 1h 1d 7d 30d' [--final-exit-code]=''); arguments=(topics); last_repeats=yes ;;
+        'subscribe') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--raw]=flag [--lines]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ordered]=flag [--unordered]=flag [--follow]=flag [--queue]=queues [--group]='' [--attempts]='' [--confirm-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--grace]='=10s 30s 1min 5min 1h 1d 7d 30d' [--cut-off-wait]='=10s 30s 1min 5min 1h 1d 7d 30d' [--final-exit-code]=''); arguments=(topics); last_repeats=yes ;;
         'events') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--once]=flag) ;;
         'enqueue') options+=([--lines]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--dry-run]=flag [--sealed]=flag [--header]='' [--lifetime]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ttl]='=10s 30s 1min 5min 1h 1d 7d 30d' [--delay]='=10s 30s 1min 5min 1h 1d 7d 30d' [--job-id]='' [--job-key]='' [--copies]='' [--no-wait]=flag [--json]=flag [--topic]=topics); arguments=(queues '') ;;
         'queue') subcommands='list show create set pause resume delete retry release cancel purge retire import' ;;
@@ -87,7 +87,7 @@ _hearsay_table()
         'restore') options+=([--json]=flag [--yes]=flag [--user]=flag [--config]=files); arguments=(files) ;;
         'prepare-image') options+=([--dry-run]=flag [--keep-token]=flag [--delete-keeper-key]=flag [--delete-jobs]=flag [--user]=flag [--config]=files) ;;
         'doctor') options+=([--json]=flag) ;;
-        'handlers') options+=([--json]=flag [--file]=files) ;;
+        'handlers') options+=([--json]=flag [--skip]='' [--file]=files) ;;
         'console') arguments=('') ;;
         'metrics')  ;;
         'wait') options+=([--members]='' [--synced]=flag [--copies]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d') ;;

@@ -50,7 +50,10 @@ type SubscribeOptions struct {
 	// It does not go with Since.
 	After string
 	// Ordered delivers the messages of each publishing connection in the order in which it sent them.
+	// That is the default, unless the daemon is 0.6.0.
 	Ordered bool
+	// Unordered delivers each message without waiting for an earlier one that is missing.
+	Unordered bool
 	// OnGap is called within Next. By default gaps are logged.
 	OnGap func(Gap)
 }
@@ -135,7 +138,10 @@ func (s *Subscription) Close() error {
 }
 
 func (s *Subscription) request() request {
-	r := request{"op": "subscribe", "topics": s.topics, "ordered": s.options.Ordered}
+	r := request{"op": "subscribe", "topics": s.topics}
+	if s.options.Ordered || s.options.Unordered {
+		r["ordered"] = s.options.Ordered
+	}
 	if s.receipts != nil {
 		r["name"] = s.options.Name
 		s.receipts.forgetSaved()

@@ -37,6 +37,7 @@ MISTAKES = {
     "subscribe --queue mail --exec nice python3 worker.py": "--exec 'nice python3 worker.py'",
     "subscribe --queue mail --exec cat notes": "--queue mail --exec 'cat notes'",
     "subscribe t --follow audit": "--follow=audit",
+    "subscribe orders --follow billing/eu": "would be a topic",
     "subscribe --follow audit 'orders/*'": "--follow=audit",
     "subscribe t --since 5 minutes ago": "--since '5 minutes ago'",
     "subscribe t --since 2020-03-01 09:00": "--since '2020-03-01 09:00'",

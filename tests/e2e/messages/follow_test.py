@@ -158,9 +158,9 @@ class Follow(ReaderCase):
 
     def test_a_command_is_confirmed_while_the_last_one_still_runs(self):
         a, _ = self.backlog(2)
-        words = ["subscribe", "t", "--follow=jobs", "--count", "2", "--exec", "sh -c 'read n; sleep $n$n.3; exit 1'"]
-        with subprocess.Popen(a.command_line(*words), stderr=subprocess.PIPE) as reader:
-            reader.stderr.readline()  # that the first has failed
+        words = ["subscribe", "t", "--follow=jobs", "--count", "2", "--exec", "sh -c 'read n; echo; sleep $n$n.3'"]
+        with subprocess.Popen(a.command_line(*words), stdout=subprocess.PIPE) as reader:
+            self.assertEqual(reader.stdout.read(2), b"\n\n")  # the second has begun
             a.call("version")  # the daemon has read what was sent before
             reader.kill()
         self.assertEqual(a.command("subscribe", "t", "--lines", "--follow=jobs", "--count", "1").stdout, "1\n")

@@ -143,16 +143,16 @@ TEST_CASE("a command that will not end is killed after a grace") {
 TEST_CASE("adding never waits for a stuck command, and what waits is bounded") {
     ExecPool pool({{"sleep", "60"}, 1, 100ms});
     const auto began = ExecPool::Clock::now();
-    for (std::size_t i = 0; i < ExecPool::kWaitingMax + 11; ++i) pool.add(job(""));
+    for (std::size_t i = 0; i <= ExecPool::kWaitingMax; ++i) REQUIRE(pool.add(job("")));
     CHECK(ExecPool::Clock::now() - began < 1s);
-    CHECK(pool.dropped() == 10);
+    CHECK_FALSE(pool.add(job("")));
 }
 
 TEST_CASE("the bytes that wait are bounded too") {
     ExecPool pool({{"sleep", "60"}, 1, 100ms});
     const std::string large(1 << 20, 'x');
-    for (int i = 0; i < 20; ++i) pool.add(job(large));
-    CHECK(pool.dropped() == 3);
+    for (int i = 0; i < 17; ++i) REQUIRE(pool.add(job(large)));
+    CHECK_FALSE(pool.add(job(large)));
 }
 
 TEST_CASE("a command that cannot be run at all ends everything, and confirms nothing") {
@@ -200,7 +200,7 @@ TEST_CASE("a command that fails is told of and makes the exit code 1") {
     const Outcome outcome = listen("subscribe t --count 1 --exec false", message(""));
     CHECK(outcome.exit_code == 1);
     CHECK_THAT(outcome.err, Catch::Contains("false ended with 1, for a b$x ab/0") &&
-                                Catch::Contains("1 commands failed, 0 dropped"));
+                                Catch::Contains("1 commands failed"));
     const Outcome missing = listen("subscribe t --count 1 --exec /nowhere", message(""));
     CHECK(missing.exit_code == 1);
     CHECK_THAT(missing.err, Catch::Contains("cannot run /nowhere: No such file"));
