@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdio>
 #include <cstring>
+#include <filesystem>
 #include <fstream>
 
 #include "base/installation.h"
@@ -12,12 +13,14 @@
 #include "cli/verbs.h"
 #include "config/handlers/handlers.h"
 #include "config/text/hint.h"
+#include "platform/retry.h"
 
 namespace hearsay::client {
 namespace {
 
 struct HandlersOptions {
     std::string file;  // empty: that of the service
+    std::string skip;  // the id of a message
     bool is_json = false;
 };
 
@@ -85,6 +88,18 @@ void print_handlers(const Json& status, const Painter& paint) {
         std::fprintf(stderr, "warning: %s\n", printable(warning.get<std::string>()).c_str());
 }
 
+void skip_message(const Json& status, const std::string& status_file, const std::string& id) {
+    const auto retries_it = [&](const Json& handler) {
+        return handler.value("retrying", Json()) == id;
+    };
+    if (std::none_of(status["handlers"].begin(), status["handlers"].end(), retries_it))
+        throw Stop{kExitRefused, "no handler is retrying the message " + printable(id)};
+    const std::string file =
+        platform::skip_file(std::filesystem::absolute(status_file).parent_path(), id);
+    if (!std::ofstream(file))
+        throw Stop{kExitRefused, file + ": " + std::strerror(errno) + "; use sudo"};
+}
+
 void show_handlers(const Globals& globals, const HandlersOptions& options) {
     const std::string usual = Installation::current().handlers_run() + "/status";
     const std::string file = options.file.empty() ? usual : options.file;
@@ -98,6 +113,7 @@ void show_handlers(const Globals& globals, const HandlersOptions& options) {
                                             config::hint::start("hearsay-handlers") + "`"};
         status = {{"handlers", Json::array()}, {"problems", Json::array()}};
     }
+    if (!options.skip.empty()) return skip_message(status, file, options.skip);
     if (options.is_json)
         print_json(status);
     else
@@ -112,6 +128,10 @@ void add_handlers(CLI::App& app, Globals& globals) {
     CLI::App& verb = *app.add_subcommand(
         "handlers", "List the handlers of this host, with their results and queues");
     add_json_flag(verb, options->is_json);
+    verb.add_option("--skip", options->skip,
+                    "Give up the message ID, which a handler is retrying, so that later ones run")
+        ->type_name("ID")
+        ->excludes("--json");
     verb.add_option("--file", options->file,
                     "Read the handlers' status from FILE instead of the service's own status file")
         ->type_name("FILE");

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "addons/handlers/clock.h"
 #include "config/file_writers.h"
 
 namespace hearsay::handlers {
@@ -24,7 +25,9 @@ std::vector<platform::ConfigFolder::File> parse_folder(const std::string& folder
 }  // namespace
 
 Folder::Folder(std::string path, const std::string& state)
-    : files_(std::move(path), state, parse_folder, kGoneAfter),
+    : path_(std::move(path)),
+      state_(state),
+      files_(path_, state, parse_folder, kGoneAfter),
       served_until_ms_(platform::written_ms(state + "/runs")) {}
 
 bool Folder::look() {
@@ -36,10 +39,21 @@ bool Folder::look() {
         const std::uint64_t since_ms =
             version.since_ms == 0 ? 0 : std::max(version.since_ms, floor_ms);
         for (const config::Handler& handler : config::read_handlers(version.text, name).handlers)
-            handlers_.push_back(
-                {handler, since_ms, version.gone_at.has_value() || version.is_suspended});
+            handlers_.push_back({handler, since_ms,
+                                 version.gone_at.has_value() || version.is_suspended,
+                                 beginning_of(name, since_ms)});
     }
     return true;
+}
+
+// When the file was written, but at most an hour before it came into force and was copied.
+std::uint64_t Folder::beginning_of(const std::string& file, std::uint64_t since_ms) const {
+    constexpr std::uint64_t kHourMs = 3'600'000;
+    const std::uint64_t copied_ms =
+        since_ms == 0 ? platform::written_ms(state_ + "/good/" + file) : 0;
+    const std::uint64_t in_force_ms = copied_ms == 0 ? unix_ms() : copied_ms;
+    return std::clamp(since_ms == 0 ? platform::written_ms(path_ + "/" + file) : since_ms,
+                      in_force_ms - std::min(in_force_ms, kHourMs), in_force_ms);
 }
 
 std::uint64_t Folder::served_until_ms() const {

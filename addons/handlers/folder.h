@@ -13,7 +13,8 @@ struct Listed {
     config::Handler handler;
     // When its file was written, if messages may have passed it by since; else 0.
     std::uint64_t since_ms = 0;
-    bool is_missing = false;  // its file has just gone, or is suspended, and may be back soon
+    bool is_missing = false;     // its file has just gone, or is suspended, and may be back soon
+    std::uint64_t began_ms = 0;  // this version of its file is for the messages from then on
 };
 
 // The handlers in force, as platform::ConfigFolder has their files.
@@ -39,6 +40,10 @@ public:
     void settle();
 
 private:
+    std::uint64_t beginning_of(const std::string& file, std::uint64_t since_ms) const;
+
+    std::string path_;
+    std::string state_;
     platform::ConfigFolder files_;
     std::vector<Listed> handlers_;
     std::uint64_t served_until_ms_;

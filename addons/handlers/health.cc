@@ -41,10 +41,16 @@ std::vector<platform::HealthReport::Problem> health_problems(const Runner& runne
     for (const Rule& rule : runner.rules()) {
         if (rule.loop.is_loop()) problems.push_back({"loop", loop_text(rule)});
         if (!rule.group_problem.empty()) problems.push_back({"group", rule.group_problem});
+        if (!rule.failing.expired())
+            problems.push_back(
+                {"retry",
+                 rule.handler.name +
+                     " is retrying a message that has failed, as `sudo hearsay handlers` shows"});
         if (rule.dropped_at && now < *rule.dropped_at + kDropShown)
-            problems.push_back({"dropped", rule.handler.name +
-                                               " is too slow and has dropped messages; make its "
-                                               "command faster, or its topic narrower"});
+            problems.push_back(
+                {"dropped", rule.handler.name +
+                                " has lost messages that hearsayd no longer had; make its "
+                                "command faster, or its topic narrower"});
     }
     return problems;
 }

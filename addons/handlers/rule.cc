@@ -7,6 +7,7 @@
 #include "api/names.h"
 #include "config/text/escape.h"
 #include "config/text/glob.h"
+#include "config/text/hint.h"
 #include "config/text/timestamp.h"
 #include "platform/fields.h"
 #include "platform/message_job.h"
@@ -51,6 +52,13 @@ os::ChildOptions child_for(const config::Handler& handler, const std::vector<std
 std::string loop_text(const Rule& rule) {
     return rule.handler.name + ": a loop: its command publishes on its own topic, " +
            config::printable(rule.handler.topic) + "; it is slowed to one run a second";
+}
+
+std::string retry_text(const Rule& rule, const Event& event) {
+    return rule.handler.name + ": attempt " + std::to_string(event.failures) + " for " +
+           event.job.about +
+           " has failed, and later messages wait while it is retried; to skip it, run `" +
+           config::hint::sudo() + "hearsay handlers --skip " + event.id + "`";
 }
 
 bool is_for(const config::Handler& handler, const Event& event) {

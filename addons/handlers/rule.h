@@ -21,8 +21,7 @@ namespace hearsay::handlers {
 
 struct Rule;
 
-// A message that some handlers run for. The daemon hears that it is finished when all have ended.
-// Or a question, which one of them answers.
+// A message or job for one handler, a queued order, or a question, which one of them answers.
 struct Event {
     explicit Event(const hearsay_item& item);
 
@@ -50,12 +49,13 @@ struct Event {
     bool is_question;
     bool is_sealed;
     Clock::time_point arrived = Clock::now();
-    os::Job job;                 // what each command for it is given: `input` is the payload
-    std::set<const Rule*> owed;  // where it waits or runs
-    bool is_open_order = false;  // likewise for an order, which may move between rules
-    bool is_cancelled = false;   // a question, by its asker
-    bool is_echo = false;        // see LoopWatch
-    bool is_followed = false;    // the daemon sends it again unless it hears that it is finished
+    os::Job job;            // what each command for it is given: `input` is the payload
+    unsigned failures = 0;  // of its handler's command, which runs again at `retry_at`
+    Clock::time_point retry_at = {};
+    bool is_skipped = false;    // by `hearsay handlers --skip`
+    bool is_cancelled = false;  // a question, by its asker
+    bool is_echo = false;       // see LoopWatch
+    bool is_followed = false;   // the daemon sends it again unless it hears that it is finished
     // Of a job, which is for one handler. It has failed unless this says otherwise.
     platform::HeldJobs* held_by = nullptr;
     platform::HeldJobs::Outcome outcome = platform::HeldJobs::Outcome::failed;
@@ -92,19 +92,21 @@ struct Rule {
     bool is_held = false;        // its file is missing: messages wait, and none is begun
     bool is_removed = false;     // it is here until its command has ended
     std::uint64_t since_ms = 0;  // since when its file asks for these messages
-    bool has_missed = false;     // it has yet to get those that came before that was read
+    std::uint64_t began_ms = 0;  // as in Listed
+    bool has_missed = false;     // it has yet to get the orders that came before that was read
     LoopWatch loop;
     std::size_t orders_running = 0;  // of `hearsay run`, which run side by side
     std::uint64_t runs = 0;
     std::uint64_t failed = 0;
-    std::uint64_t dropped = 0;                    // there was no room for them
-    std::uint64_t cut_off = 0;                    // by an end of this program or of the host
-    std::optional<Clock::time_point> dropped_at;  // the last time for lack of room
+    std::uint64_t dropped = 0;  // messages that were gone before it could run for them
+    std::uint64_t cut_off = 0;  // by an end of this program or of the host
+    std::optional<Clock::time_point> dropped_at;  // the last time that the daemon had lost some
     std::uint64_t denied = 0;
     std::string last_denial;
     std::string unavailable;    // why permission for the next one cannot be checked; empty: it can
     std::string group_problem;  // why it is not in its group or queue; empty: it is
     LastRun last;
+    std::weak_ptr<Event> failing;        // the message that it is retrying
     std::set<std::string> warned_words;  // of `from`, for being ambiguous
 
     bool is_busy() const { return is_running || orders_running > 0; }
@@ -112,6 +114,9 @@ struct Rule {
 
 // For people: what it means that `loop` has found one.
 std::string loop_text(const Rule& rule);
+
+// For people: that the handler is retrying this message, and how to skip it.
+std::string retry_text(const Rule& rule, const Event& event);
 
 // Whether the handler is for this topic or file. AccessView decides about the sender.
 bool is_for(const config::Handler& handler, const Event& event);

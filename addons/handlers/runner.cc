@@ -1,5 +1,7 @@
 #include "addons/handlers/runner.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 
 #include "addons/handlers/whole_file.h"
@@ -9,7 +11,10 @@
 #include "config/text/escape.h"
 #include "os/service_log.h"
 #include "platform/connection.h"
+#include "platform/fields.h"
+#include "platform/missing.h"
 #include "platform/question_job.h"
+#include "platform/retry.h"
 
 namespace hearsay::handlers {
 namespace {
@@ -17,7 +22,10 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr const char* kNoAnswer = "hearsayd does not answer";
-constexpr auto kRetryPause = 100ms;  // while the daemon does not say
+constexpr auto kRetryPause = 100ms;     // while the daemon does not say
+constexpr auto kSkipLookPause = 250ms;  // while a message waits for its retry
+// The journal's outcome of a run that has failed, and whose message is to run again.
+constexpr const char* kToRetry = "retry";
 // Few, because `from` may simply be what sorts the messages of a topic.
 constexpr std::size_t kDenialLinesMax = 3;
 // Between searches for ambiguous words, which ask for lists of all hosts.
@@ -58,6 +66,12 @@ bool is_ready(const Rule& rule) {
     return !rule.is_running && !rule.is_held && !rule.waiting.empty();
 }
 
+// Only messages: a job is retried by its queue or group, and a file can be shared again.
+bool is_retried(const Rule& rule, const Event& event) {
+    return rule.handler.retry && event.is_journalled() && event.file.empty() && !rule.is_removed &&
+           !rule.handler.is_worker() && is_for(rule.handler, event);
+}
+
 bool is_run_question(const Event& event) {
     return event.is_question && event.topic == api::kRunTopic;
 }
@@ -70,16 +84,17 @@ Runner::Runner(client::Client& client, Journal& journal, SystemState& system,
       journal_(journal),
       system_(system),
       authorizer_(socket, [this](const std::string& key) { orders_.set_identity(key); }),
+      run_folder_(run_folder),
+      subscriptions_(socket, state),
       workers_(socket),
       responders_(
-          socket, [this](const std::shared_ptr<Event>& question) { hand_out(question, 0); },
+          socket, [this](const std::shared_ptr<Event>& question) { hand_out(question); },
           [this](const std::shared_ptr<Event>& question) { cancel(*question); }),
       denials_("denied messages", kDenialLinesMax, os::log_warning),
       pool_(kJobsMax),
       orders_(client, journal, pool_, system, state, run_folder, [this](const std::string& id) {
-          const auto found = open_.find(id);
-          const bool is_queued = found != open_.end() && found->second->is_open_order;
-          return is_queued ? found->second->publisher : std::string();
+          const auto found = open_.find({nullptr, id});
+          return found != open_.end() ? found->second->publisher : std::string();
       }) {}
 
 void Runner::set_handlers(const std::vector<Listed>& handlers) {
@@ -102,6 +117,7 @@ void Runner::set_handlers(const std::vector<Listed>& handlers) {
         rules_.splice(rules_.end(), heirs[i]);
         update(rules_.back(), handlers[i]);
     }
+    subscriptions_.update(rules_);
     std::erase_if(rules_, [](const Rule& rule) { return rule.is_removed && !rule.is_busy(); });
     has_news_ = true;
 }
@@ -116,7 +132,8 @@ void Runner::update(Rule& rule, const Listed& listed) {
     rule.is_held = listed.is_missing;
     if (!takes_others) return;
     rule.since_ms = listed.since_ms;
-    rule.has_missed = listed.since_ms != 0 && !rule.handler.is_worker();
+    rule.began_ms = listed.began_ms;
+    rule.has_missed = listed.since_ms != 0 && rule.handler.takes_orders;
     rule.group_problem.clear();
     rule.loop = {};
     next_word_check_ = {};
@@ -143,9 +160,8 @@ void Runner::weed(Rule& rule) {
                         std::to_string(count) + " queued messages will not run");
 }
 
-void Runner::end_missed(std::uint64_t since_ms) {
-    for (Rule& rule : rules_)
-        if (rule.since_ms == since_ms) rule.has_missed = false;
+void Runner::end_missed() {
+    for (Rule& rule : rules_) rule.has_missed = false;
 }
 
 bool Runner::owes_missed() const {
@@ -153,29 +169,49 @@ bool Runner::owes_missed() const {
            std::ranges::any_of(open_, [](const auto& entry) { return !entry.second->is_followed; });
 }
 
-void Runner::take(const hearsay_item& item, std::uint64_t since_ms) {
-    auto event = std::make_shared<Event>(item);
-    if (event->is_own && event->created_ms < since_ms) return;  // one clock, so this is exact
+void Runner::take(const hearsay_item& item, Rule& rule) {
+    if (item.kind != HEARSAY_MESSAGE) {
+        os::log_warning(rule.handler.name + ": " + platform::missing_text(item));
+        if (text_at(item.line, "reason") != "dropped") return;
+        rule.dropped += item.missed;
+        rule.dropped_at = Clock::now();
+        has_news_ = true;
+        return;
+    }
+    const auto event = std::make_shared<Event>(item);
     read_whole_file(client_, *event);
     if (!event->file.empty()) event->lifetime_ms = kLandedLifetimeMs;
-    if (!event->is_question) event = open_.try_emplace(event->id, event).first->second;
-    event->is_followed |= since_ms == 0;
-    hand_out(event, since_ms);
+    event->is_followed = true;
+    const Journal::State state = journal_.find(event->id, rule.handler.name);
+    if (journal_.outcome_of(event->id, rule.handler.name) == kToRetry) event->failures = 1;
+    const bool is_over = state == Journal::State::ended || state == Journal::State::refused;
+    if (!is_for(rule.handler, *event) || (is_over && event->failures == 0))
+        return subscriptions_.confirm(&rule, event->id);
+    admit(event, &rule);
 }
 
-void Runner::take_queued_order(const hearsay_item& item) {
-    const auto event = open_.try_emplace(item.id, std::make_shared<Event>(item)).first->second;
-    if (!std::exchange(event->is_open_order, true)) offer({event});
+void Runner::take_order(const hearsay_item& item, bool is_followed) {
+    const auto event = std::make_shared<Event>(item);
+    if (event->is_question) return hand_out(event);
+    event->is_followed = is_followed;
+    const auto takes_it = [](const Rule& rule) {
+        return rule.handler.takes_orders && !rule.is_removed;
+    };
+    std::ranges::any_of(rules_, takes_it) ? admit(event, nullptr) : finish(*event, nullptr);
+}
+
+void Runner::admit(const std::shared_ptr<Event>& event, Rule* rule) {
+    warn_of_ambiguous_words();
+    const auto [open, is_new] = open_.try_emplace({rule, event->id}, event);
+    open->second->is_followed |= event->is_followed;
+    if (is_new) offer({event, rule});
 }
 
 void Runner::take_missed_files(const std::string& handlers_folder) {
     for (Rule& rule : rules_) {
         if (rule.is_removed || rule.handler.file.empty()) continue;
-        for (const Event& found : missed_files(client_, handlers_folder, rule.handler, journal_)) {
-            const auto event =
-                open_.try_emplace(found.id, std::make_shared<Event>(found)).first->second;
-            if (event->owed.insert(&rule).second) offer({event, &rule});
-        }
+        for (const Event& found : missed_files(client_, handlers_folder, rule.handler, journal_))
+            admit(std::make_shared<Event>(found), &rule);
     }
 }
 
@@ -193,27 +229,10 @@ void Runner::warn_of_ambiguous_words() {
         }
 }
 
-void Runner::hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms) {
+void Runner::hand_out(const std::shared_ptr<Event>& question) {
     warn_of_ambiguous_words();
-    if (is_run_question(*event)) return decide({event}, authorizer_.fresh_for(*event));
-    if (event->is_question) return offer({event});
-    std::vector<Undecided::Entry> entries;
-    for (Rule& rule : rules_) {
-        if (rule.is_removed || (since_ms != 0 && since_ms != rule.since_ms) ||
-            rule.handler.is_worker() || !is_for(rule.handler, *event))
-            continue;
-        if (rule.handler.takes_orders) {
-            if (!std::exchange(event->is_open_order, true)) entries.push_back({event});
-            continue;
-        }
-        // What was denied since the file was edited was judged by its older version.
-        const Journal::State state = journal_.find(event->id, rule.handler.name);
-        if (state == Journal::State::ended || (state == Journal::State::refused && since_ms == 0))
-            continue;
-        if (event->owed.insert(&rule).second) entries.push_back({event, &rule});
-    }
-    if (entries.empty()) finish(*event, nullptr);
-    for (Undecided::Entry& entry : entries) offer(std::move(entry));
+    is_run_question(*question) ? decide({question}, authorizer_.fresh_for(*question))
+                               : offer({question});
 }
 
 void Runner::offer(Undecided::Entry entry) {
@@ -273,9 +292,8 @@ void Runner::allow(const Undecided::Entry& entry, Rule& rule) {
     }
     has_news_ = true;
     const bool is_first_offer = entry.rule != nullptr && !entry.was_queued;
-    if ((!is_first_offer || is_ready_to_run(rule, event)) && wait_in(rule, entry.event)) return;
-    if (event.is_question) return answer(event, "busy", client::StatusCode::unavailable);
-    entry.rule == nullptr ? finish_order(event) : finish(event, &rule);
+    !is_first_offer || is_ready_to_run(rule, event) ? wait_in(rule, entry.event)
+                                                    : finish(event, &rule);
 }
 
 // False: not now, because the daemon does not say whether this order has run before.
@@ -289,7 +307,7 @@ bool Runner::deny(const Undecided::Entry& entry, const Choice& choice) {
             if (rule.handler.takes_orders) judge_anew(rule, event.publisher);
     } else if (entry.rule == nullptr && !event.is_question) {
         if (!orders_.recall(event)) return false;
-        const auto on_done = [this, order = entry.event] { finish_order(*order); };
+        const auto on_done = [this, order = entry.event] { finish(*order, nullptr); };
         if (!orders_.refuse_kept(event, choice.verdict, on_done)) return true;
     } else if (event.is_question) {
         const bool has_cause = choice.verdict.kind == Verdict::Kind::denied ||
@@ -325,7 +343,7 @@ void Runner::give_up(const Undecided::Entry& entry) {
                  "dropped " + event.job.about + " of " + event.sender_text() + ": " +
                      entry.verdict.value_or(Verdict{}).why,
                  Clock::now());
-    entry.rule == nullptr ? finish_order(event) : finish(event, entry.rule);
+    finish(event, entry.rule);
 }
 
 // One that prints without end has failed before it has ended.
@@ -373,33 +391,11 @@ bool Runner::is_ready_to_run(Rule& rule, Event& event) {
     return true;
 }
 
-// False: there is no room.
-bool Runner::wait_in(Rule& rule, const std::shared_ptr<Event>& event) {
-    const std::size_t share = rules_.size();
-    const bool has_room = rule.waiting.size() < std::max<std::size_t>(1, kWaitingMax / share) &&
-                          (rule.waiting.empty() || rule.waiting_bytes + event->job.input.size() <=
-                                                       kWaitingBytesMax / share);
-    if (!has_room && !event->is_kept()) {
-        drop(rule);
-        return false;
-    }
+void Runner::wait_in(Rule& rule, const std::shared_ptr<Event>& event) {
     rule.waiting_bytes += event->job.input.size();
-    // One that was undecided gets its place back.
+    // One that was undecided, or has failed, gets its place back.
     rule.waiting.insert(std::ranges::upper_bound(rule.waiting, event->arrived, {}, &Event::arrived),
                         event);
-    return true;
-}
-
-void Runner::drop(Rule& rule) {
-    ++rule.dropped;
-    has_news_ = true;
-    const auto now = Clock::now();
-    rule.dropped_at = now;
-    if (now - told_drops_ < 1s) return;
-    told_drops_ = now;
-    os::log_warning(rule.handler.name + ": too slow: " + std::to_string(rule.waiting.size()) +
-                    " messages are queued, and " + std::to_string(rule.dropped) +
-                    " were dropped because the queue was full");
 }
 
 std::shared_ptr<Event> Runner::take_next(Rule& rule) {
@@ -426,7 +422,7 @@ bool Runner::drop_stale(Rule& rule) {
             }
             os::log_warning(rule.handler.name + ": " + event->job.about +
                             " is no longer stored, and will not run");
-            rule.handler.takes_orders ? finish_order(*event) : finish(*event, &rule);
+            finish(*event, holder_of(rule, *event));
         } else if (Clock::now() < event->job.until) {
             break;
         }
@@ -501,11 +497,12 @@ void Runner::hand_back_recalled(Rule& rule) {
 
 void Runner::try_start(Rule& rule) {
     hand_back_recalled(rule);
+    if (is_pausing(rule)) return;
     if (const std::chrono::milliseconds pause(rule.loop.pause_ms(unix_ms())); pause > 0ms)
         return retry_in(pause);
     if (rule.handler.takes_orders && !choose_order(rule)) return retry_in(kRetryPause);
     if (!drop_stale(rule)) return set_unavailable(rule, kNoAnswer);
-    if (rule.waiting.empty()) return;
+    if (rule.waiting.empty() || is_pausing(rule)) return;
     if (waits_for_boot(rule, *rule.waiting.front()))
         return set_unavailable(rule, "the host is about to shut down");
     // Also before the claim: what this host takes, no other runs.
@@ -527,7 +524,7 @@ void Runner::start(Rule& rule) {
     has_news_ = true;
     if (rule.handler.takes_orders) {
         retry_in(0ms);  // it may be over at once
-        return orders_.begin_kept(*event, rule, [this, event] { finish_order(*event); });
+        return orders_.begin_kept(*event, rule, [this, event] { finish(*event, nullptr); });
     }
     rule.is_running = true;
     if (event->is_journalled() && event->is_kept())
@@ -584,33 +581,68 @@ void Runner::end(Run& run, const os::JobEnd& how) {
     rule.last.killed_leftovers = how.exit && how.exit->killed_leftovers;
     if (rule.last.killed_leftovers) os::log_warning(run.name + ": " + kLeftoversNote);
     has_news_ = true;
-    if (run.event->is_journalled()) journal_.end(run.event->id, run.name);
+    const bool is_final = how.has_exited_with(rule.handler.final_exit_code);
+    const bool retries = !failure.empty() && !is_final && is_retried(rule, *run.event);
+    if (run.event->is_journalled()) journal_.end(run.event->id, run.name, retries ? kToRetry : "");
     if (failure.empty()) run.event->outcome = platform::HeldJobs::Outcome::done;
     if (!failure.empty()) {
-        if (how.has_exited_with(rule.handler.final_exit_code))
-            run.event->outcome = platform::HeldJobs::Outcome::failed_permanently;
+        if (is_final) run.event->outcome = platform::HeldJobs::Outcome::failed_permanently;
         ++rule.failed;
         run.event->error = platform::job_error_text(failure, run.output.last_line());
         os::log_warning(run.name + ": " + failure + ", for " + run.event->job.about + " of " +
                         config::printable(run.event->label));
     }
+    if (retries) return plan_retry(rule, run.event);
     if (!run.event->is_question) return finish(*run.event, &rule);
     answer(run, failure, platform::status_of(how));
 }
 
-// One handler less.
-void Runner::finish(Event& event, const Rule* rule) {
-    if (event.held_by != nullptr) return event.held_by->end(event.id, event.outcome, event.error);
-    event.owed.erase(rule);
-    if (!event.owed.empty() || event.is_open_order) return;
-    // It fails while the connection is made anew: then the message comes again, and is known.
-    if (event.is_followed) hearsay_confirm(client_.get(), event.id.c_str());
-    open_.erase(event.id);
+void Runner::plan_retry(Rule& rule, const std::shared_ptr<Event>& event) {
+    const std::chrono::seconds pause = platform::retry_pause(++event->failures);
+    event->retry_at = Clock::now() + pause;
+    rule.failing = event;
+    wait_in(rule, event);
+    os::log_warning(retry_text(rule, *event));
 }
 
-void Runner::finish_order(Event& event) {
-    event.is_open_order = false;
-    finish(event, nullptr);
+void Runner::look_for_skips() {
+    for (const Rule& rule : rules_) {
+        const std::shared_ptr<Event> failing = rule.failing.lock();
+        if (!failing || unlink(platform::skip_file(run_folder_, failing->id).c_str()) != 0)
+            continue;
+        for (const Rule& each : rules_)
+            if (const auto same = each.failing.lock(); same && same->id == failing->id)
+                same->is_skipped = true;
+    }
+}
+
+// Whether the next message has failed and is not due yet. Questions go ahead of it meanwhile.
+bool Runner::is_pausing(Rule& rule) {
+    if (rule.waiting.empty()) return false;
+    const std::shared_ptr<Event> next = rule.waiting.front();
+    if (next->is_skipped) {
+        os::log_warning(rule.handler.name + ": skipped " + next->job.about);
+        journal_.refuse(next->id, rule.handler.name, unix_ms(),
+                        next->is_kept() ? next->remembered_ms() : next->lifetime_ms);
+        finish(*take_next(rule), &rule);
+        retry_in(0ms);
+        return has_news_ = true;
+    }
+    if (next->retry_at <= Clock::now()) return false;
+    retry_in(kSkipLookPause);
+    const auto question = std::ranges::find_if(rule.waiting, &Event::is_question);
+    if (question == rule.waiting.end()) return true;
+    std::rotate(rule.waiting.begin(), question, question + 1);
+    return false;
+}
+
+void Runner::finish(Event& event, const Rule* rule) {
+    if (event.held_by != nullptr) return event.held_by->end(event.id, event.outcome, event.error);
+    if (rule != nullptr)
+        subscriptions_.confirm(rule, event.id);
+    else if (event.is_followed)  // this fails without a connection, and the order then comes again
+        hearsay_confirm(client_.get(), event.id.c_str());
+    open_.erase({rule, event.id});
 }
 
 void Runner::advance_bids(Rule& rule, bool may_start) {
@@ -622,7 +654,7 @@ void Runner::advance_bids(Rule& rule, bool may_start) {
     std::vector<std::string> ids;
     for (const std::shared_ptr<Event>& event : rule.waiting) {
         if (!may_start || rule.is_held || ids.size() == Bids::kWindow) break;
-        if (!event->is_question) ids.push_back(event->id);
+        if (!event->is_question && event->failures == 0) ids.push_back(event->id);
     }
     rule.bids->advance(ids);
 }
@@ -632,6 +664,7 @@ bool Runner::is_next_ours(Rule& rule) {
     using Claim = duties::Bids::Verdict;
     if (!rule.bids || rule.waiting.empty() || rule.waiting.front()->is_question) return true;
     const Event& next = *rule.waiting.front();
+    if (next.failures > 0) return true;  // this host has taken it before
     const Claim verdict = rule.bids->claim(next.id, platform::Span(next.lifetime_ms));
     if (verdict != Claim::theirs) return verdict == Claim::ours;
     finish(*take_next(rule), &rule);
@@ -645,6 +678,8 @@ void Runner::advance(bool may_start) {
     authorizer_.advance();
     has_news_ |= std::exchange(shown_distrust_, distrust()) != distrust();
     denials_.advance(Clock::now());
+    subscriptions_.advance(may_start, std::bind_front(&Runner::take, this));
+    look_for_skips();
     decide_undecided();
     advance_workers(may_start && takes_jobs_);
     orders_.advance();
@@ -750,6 +785,7 @@ void Runner::wait_for_pool() try {
 
 void Runner::add_descriptors(std::vector<pollfd>& descriptors) const {
     pool_.add_descriptors(descriptors);
+    subscriptions_.add_descriptors(descriptors);
     workers_.add_descriptors(descriptors);
     responders_.add_descriptors(descriptors);
     descriptors.push_back({authorizer_.fd(), POLLIN, 0});
@@ -761,7 +797,8 @@ int Runner::wait_ms() const {
     auto most = next_start_.value_or(std::chrono::milliseconds::max());
     for (const Rule& rule : rules_)
         if (rule.bids) most = std::min(most, std::chrono::milliseconds(rule.bids->wait_ms()));
-    for (const int wanted_ms : {pool_.wait_ms(), workers_.wait_ms(), responders_.wait_ms()})
+    for (const int wanted_ms :
+         {pool_.wait_ms(), subscriptions_.wait_ms(), workers_.wait_ms(), responders_.wait_ms()})
         if (wanted_ms >= 0) most = std::min(most, std::chrono::milliseconds(wanted_ms));
     if (orders_.has_waiting()) most = std::min(most, kRetryPause);
     if (authorizer_.fd() < 0)

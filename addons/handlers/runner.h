@@ -18,18 +18,17 @@
 #include "addons/handlers/run/orders.h"
 #include "addons/handlers/run/refusal_log.h"
 #include "addons/handlers/run/system_state.h"
+#include "addons/handlers/subscriptions.h"
 #include "addons/handlers/undecided.h"
 #include "client/hearsay.hpp"
 #include "os/process/job_pool.h"
 
 namespace hearsay::handlers {
 
-// Hands messages to the handlers that are for them, and runs each handler once for each.
+// Runs each handler for its messages, one at a time. They come from Subscriptions, which bounds how
+// many wait here. A kept message runs only if it still stands when its turn comes.
 //
-// A handler runs for one message at a time. What comes meanwhile waits: all handlers share
-// kWaitingMax messages and kWaitingBytesMax of payload evenly, which is less than the daemon sends
-// to who does not confirm, so that a slow one holds up no other. What finds no room is dropped,
-// counted and told; but not a kept message, which runs if it still stands when its turn comes.
+// A command that fails runs again for that message after a growing pause, and later messages wait.
 //
 // A question is for the first handler that answers its topic and its host. It waits in the same
 // queue, once Responders has taken it from the daemon, and no longer than the one who asked.
@@ -39,8 +38,6 @@ namespace hearsay::handlers {
 // view denies it for good or lets it back in.
 class Runner {
 public:
-    static constexpr std::size_t kWaitingMax = 6144;
-    static constexpr std::size_t kWaitingBytesMax = std::size_t{12} << 20;
     static constexpr std::size_t kJobsMax = 64;  // at once
 
     // For a command to exit by itself when the system shuts down, as `reboot` is about to.
@@ -54,14 +51,13 @@ public:
     void set_handlers(const std::vector<Listed>& handlers);
     // Tells the daemon now which questions they answer; advance() does that too.
     void answer_questions(bool may_take) { responders_.advance(rules_, may_take); }
-    // With `since_ms` it came before the rules that have this one were read, and is for them alone.
-    void take(const hearsay_item& item, std::uint64_t since_ms = 0);
-    // For the [[run]] tables alone, whenever it came.
-    void take_queued_order(const hearsay_item& item);
+    // A question or a queued order for the [[run]] tables. `is_followed`: it has to be confirmed.
+    void take_order(const hearsay_item& item, bool is_followed);
     // Those that have landed and whose notice was lost.
     void take_missed_files(const std::string& handlers_folder);
-    void end_missed(std::uint64_t since_ms);
-    // Whether an end of this program would lose one of those.
+    // The [[run]] tables have had the orders that were queued before them.
+    void end_missed();
+    // Whether an end of this program would lose one of those orders or files.
     bool owes_missed() const;
     // Takes leave of commands that have ended, and starts others. Without `may_start` it drains: it
     // starts only the questions that it has. Throws os::JobPool::Terminated when this program is
@@ -112,7 +108,9 @@ private:
     void update(Rule& rule, const Listed& listed);
     void weed(Rule& rule);
     void warn_of_ambiguous_words();
-    void hand_out(const std::shared_ptr<Event>& event, std::uint64_t since_ms);
+    void take(const hearsay_item& item, Rule& rule);
+    void admit(const std::shared_ptr<Event>& event, Rule* rule);
+    void hand_out(const std::shared_ptr<Event>& question);
     void offer(Undecided::Entry entry);
     void decide_undecided();
     void decide(Undecided::Entry entry, const AccessView& view);
@@ -125,7 +123,7 @@ private:
     void answer(Run& run, const std::string& failure, client::StatusCode status);
     void answer(const Event& event, const std::string& text, client::StatusCode status);
     bool is_ready_to_run(Rule& rule, Event& event);
-    bool wait_in(Rule& rule, const std::shared_ptr<Event>& event);
+    static void wait_in(Rule& rule, const std::shared_ptr<Event>& event);
     // Null: nothing waits.
     static std::shared_ptr<Event> take_next(Rule& rule);
     bool drop_stale(Rule& rule);
@@ -145,17 +143,22 @@ private:
     void retry_in(std::chrono::milliseconds pause);
     void start(Rule& rule);
     void end(Run& run, const os::JobEnd& how);
+    void plan_retry(Rule& rule, const std::shared_ptr<Event>& event);
+    void look_for_skips();
+    bool is_pausing(Rule& rule);
+    // `rule` is null for an order.
     void finish(Event& event, const Rule* rule);
-    void finish_order(Event& event);
-    void drop(Rule& rule);
 
     client::Client& client_;
     Journal& journal_;
     SystemState& system_;
     Authorizer authorizer_;
     std::list<Rule> rules_;
-    // The messages that are not finished, by id: one may come twice, on two connections.
-    std::map<std::string, std::shared_ptr<Event>> open_;
+    // The unfinished messages of each handler, by id, since one may come again on a new connection.
+    // Orders have no handler here, as they may move between the [[run]] tables.
+    std::map<std::pair<const Rule*, std::string>, std::shared_ptr<Event>> open_;
+    std::string run_folder_;
+    Subscriptions subscriptions_;
     GroupWorkers workers_;
     std::map<std::string, std::shared_ptr<Event>> running_jobs_;  // by their `about` in the pool
     Responders responders_;
@@ -166,7 +169,6 @@ private:
     std::optional<std::chrono::milliseconds> next_start_;  // until a pause is over
     os::JobPool pool_;
     Orders orders_;
-    Clock::time_point told_drops_{};
     bool has_news_ = true;
     bool takes_jobs_ = true;
     bool is_ending_ = false;

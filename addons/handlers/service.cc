@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 
 #include "addons/handlers/health.h"
 #include "addons/handlers/status.h"
@@ -24,13 +23,11 @@ constexpr auto kLookInterval = 2s;        // at files that may have changed
 constexpr auto kFileLookInterval = 1min;  // for shared files whose notice was lost
 constexpr auto kNewsInterval = 250ms;     // between two writes of the status
 
-constexpr std::uint64_t kMissedMaxMs = 3'600'000;  // how far back a new handler reads
 constexpr std::uint64_t kKeptMaxMs = 30 * 86'400'000ULL;
-constexpr std::uint64_t kRequestMs = 100;  // a first guess: until the daemon has read a request
 constexpr int kReplayPollMs = 50;  // of silence, before the daemon is asked whether more will come
-// Under a flood, new messages follow the replay without a pause. This is far more than the queues
-// of all handlers hold.
-constexpr std::size_t kMissedCountMax = 4 * Runner::kWaitingMax;
+// Under a flood, new messages follow the replay without a pause. This is three times what the
+// daemon sends unconfirmed.
+constexpr std::size_t kMissedCountMax = 24'576;
 
 bool is_program_replaced() {
     if (Installation::current().is_of_user) return false;  // nobody would start the next one
@@ -50,32 +47,12 @@ std::uint32_t unserved_ms(const Folder& folder) {
         std::clamp(std::max(unix_ms(), until_ms) - until_ms, kBootMs, kKeptMaxMs));
 }
 
-// The daemon counts back from when it reads the request. If that took longer than was allowed for,
-// the oldest messages are left out, so it is asked again.
-client::Client subscribe_since(const std::string& socket, const std::vector<std::string>& topics,
-                               std::uint64_t since_ms) {
-    for (std::uint64_t allowed_ms = kRequestMs;; allowed_ms *= 2) {
-        client::Client past;
-        past.connect(socket);
-        past.version();  // it is awake now
-        const auto deadline = Clock::now() + std::chrono::milliseconds(allowed_ms);
-        const std::uint64_t ago_ms = std::max(unix_ms(), since_ms) - since_ms + allowed_ms;
-        past.subscribe(topics,
-                       {nullptr, static_cast<std::uint32_t>(std::min(ago_ms, kMissedMaxMs)), 0});
-        if (Clock::now() < deadline) return past;
-    }
-}
-
 // Returns nothing once the daemon has replayed all, and all that it has sent has been read.
 std::optional<hearsay_item> next_replayed(client::Client& past) {
     auto item = past.next(0);
     while (!item && flag_at(past.request(R"({"op":"ping"})"), "replaying"))
         item = past.next(kReplayPollMs);
     return item ? item : past.next(0);  // the last ones may have come before that reply
-}
-
-bool is_restart(const hearsay_item& item) {
-    return item.kind == HEARSAY_GAP && json_member(item.line, "reason") == R"("restarted")";
 }
 
 }  // namespace
@@ -120,11 +97,11 @@ bool Service::serve_until(const std::function<bool()>& is_over) try {
         if (is_over()) return true;
         write_news();
         health_.advance();
-        const auto item = topics_.empty() ? std::nullopt : client_.next(0);
+        const auto item = client_.next(0);
         if (!item)
             wait();
         else if (item->kind == HEARSAY_QUESTION || (item->kind == HEARSAY_MESSAGE && !is_replaced_))
-            runner_.take(*item);
+            runner_.take_order(*item, true);
         else if (item->kind == HEARSAY_GAP)
             os::log_warning(platform::missing_text(*item));
     }
@@ -139,6 +116,7 @@ void Service::connect() {
         runner_.advance(false);
         client_.connect(places_.socket);
     });
+    client_.set_reconnect();
 }
 
 void Service::look_around() {
@@ -155,12 +133,13 @@ void Service::look_around() {
         write_news();
     }
     runner_.answer_questions(!is_replaced_);
-    listen_to_topics();
     std::set<std::string> answered;
     for (const Listed& listed : folder_.handlers())
         if (listed.handler.takes_orders) answered.insert(listed.handler.topic);
+    if (!answered.empty() && !follows_orders_) follow_orders();
     if (answered != answered_) answer_topics(answered);
-    catch_up();
+    if (follows_orders_ && std::ranges::any_of(runner_.rules(), &Rule::has_missed))
+        read_queued_orders();
     if (!is_replaced_ && client_.is_connected() && Clock::now() >= next_file_look_) {
         next_file_look_ = Clock::now() + kFileLookInterval;
         runner_.take_missed_files(places_.handlers);
@@ -173,79 +152,33 @@ void Service::look_around() {
         os::log_new_warning(told_, journal_.problem() + ": after a restart commands may run twice");
 }
 
-void Service::listen_to_topics() {
-    std::vector<std::string> added;
-    for (const Listed& listed : folder_.handlers())
-        if (!listed.handler.is_worker() && !topics_.contains(listed.handler.topic))
-            added.push_back(listed.handler.topic);
-    if (added.empty()) return;
-    try {
-        if (topics_.empty())
-            client_.follow(added, {api::kHandlersReader, unserved_ms(folder_), 0, 1});
-        else
-            client_.subscribe(added);
-        if (const std::string text = platform::uncovered_text(client_); !text.empty())
-            os::log_warning(text);
-        topics_.insert(added.begin(), added.end());
-    } catch (const client::Error& error) {  // the daemon has just ended, as for an upgrade
-        os::log_new_warning(told_, error.what());
-        connect();
-        topics_.clear();  // it knows nothing of them
-        answered_.clear();
-    }
-}
-
-// A topic counts from where the reader is. What came between that and the writing of a file is read
-// on a connection of its own, before anything newer.
-void Service::catch_up() {
-    std::map<std::uint64_t, std::vector<std::string>> topics_since;
-    for (const Rule& rule : runner_.rules())
-        if (rule.has_missed && topics_.contains(rule.handler.topic))
-            topics_since[rule.since_ms].push_back(rule.handler.topic);
-    try {
-        for (const auto& [since_ms, topics] : topics_since) {
-            if (std::ranges::count(topics, api::kRunTopic) > 0 && !folder_.is_upgraded())
-                read_queued_orders();
-            read_missed(topics, since_ms);
-        }
-    } catch (const client::Error& error) {  // at the next look, then
-        os::log_new_warning(told_, error.what());
-    }
-}
-
-void Service::read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms) {
-    client::Client past = subscribe_since(places_.socket, topics, since_ms);
-    read_past(past, [&](const hearsay_item& item) {
-        if (item.kind == HEARSAY_MESSAGE) runner_.take(item, since_ms);
-        // A restart is no news, unless messages were counted that no neighbour has brought back.
-        if (is_restart(item) && item.missed > 0) os::log_warning(platform::missing_text(item));
-    });
-    runner_.end_missed(since_ms);
+void Service::follow_orders() try {
+    client_.follow({api::kRunTopic}, {api::kHandlersReader, unserved_ms(folder_), 0, 1});
+    follows_orders_ = true;
+} catch (const client::Error& error) {  // the daemon has just ended, as for an upgrade
+    os::log_new_warning(told_, error.what());
+    connect();
+    answered_.clear();  // it knows nothing of them
 }
 
 // All that still stand, however long before its [[run]] table they came: a host may get its
 // configuration after it has joined. The journal knows those that were dealt with.
-void Service::read_queued_orders() {
-    if (client_.kept({api::kRunTopic}) == "[]") return;
+void Service::read_queued_orders() try {
+    if (folder_.is_upgraded() || client_.kept({api::kRunTopic}) == "[]")
+        return runner_.end_missed();
     client::Client past;
     past.connect(places_.socket);
-    past.subscribe({api::kRunTopic}, {nullptr, static_cast<std::uint32_t>(kKeptMaxMs), 0});
-    read_past(past, [&](const hearsay_item& item) {
-        if (item.kind == HEARSAY_MESSAGE && Event(item).is_kept()) runner_.take_queued_order(item);
-    });
-}
-
-void Service::read_past(client::Client& past,
-                        const std::function<void(const hearsay_item&)>& take) {
+    past.subscribe({api::kRunTopic},
+                   {nullptr, static_cast<std::uint32_t>(kKeptMaxMs), HEARSAY_UNORDERED});
     for (std::size_t count = 0; count < kMissedCountMax; ++count) {
         const auto item = next_replayed(past);
-        if (!item) return;
-        take(*item);
-        if (item->kind == HEARSAY_GAP && !is_restart(*item))
-            os::log_warning(platform::missing_text(*item));
+        if (!item) break;
+        if (item->kind == HEARSAY_MESSAGE && Event(*item).is_kept())
+            runner_.take_order(*item, false);
     }
-    os::log_warning(
-        "messages may be missing here: too many arrived since a handler's file was written");
+    runner_.end_missed();
+} catch (const client::Error& error) {  // at the next look, then
+    os::log_new_warning(told_, error.what());
 }
 
 void Service::answer_topics(const std::set<std::string>& topics) {
@@ -267,10 +200,7 @@ void Service::write_news() {
 }
 
 void Service::wait() {
-    // Nobody reads without topics: a daemon that has ended would wake us without end.
-    const bool is_read = !topics_.empty();
-    std::vector<pollfd> descriptors{{is_read ? client_.fd() : -1, POLLIN, 0},
-                                    {folder_.fd(), POLLIN, 0}};
+    std::vector<pollfd> descriptors{{client_.fd(), POLLIN, 0}, {folder_.fd(), POLLIN, 0}};
     runner_.add_descriptors(descriptors);
     const auto most = runner_.has_news() ? kNewsInterval : kLookInterval;
     const int most_ms = platform::bounded_wait(client_, static_cast<int>(most / 1ms));

@@ -19,8 +19,8 @@ struct Places {
     std::string system_root;  // see SystemState
 };
 
-// Follows the topics of all handlers under one name, so that nothing is missed while this program
-// or the daemon is restarted.
+// The main loop. It keeps Runner's handlers as their folder has them, and follows queued runs under
+// a name, so that none is missed while this program or the daemon is restarted.
 //
 // An upgrade does not end it, as a handler may be what upgrades: when its program file has been
 // replaced it takes no more jobs. Once those are done it leaves messages to the next one, and ends
@@ -38,11 +38,8 @@ private:
     bool serve_until(const std::function<bool()>& is_over);
     void connect();
     void look_around();
-    void listen_to_topics();
-    void catch_up();
-    void read_missed(const std::vector<std::string>& topics, std::uint64_t since_ms);
+    void follow_orders();
     void read_queued_orders();
-    void read_past(client::Client& past, const std::function<void(const hearsay_item&)>& take);
     void answer_topics(const std::set<std::string>& topics);
     void write_news();
     void wait();
@@ -54,12 +51,12 @@ private:
     Journal journal_;
     SystemState system_;
     Runner runner_;
-    std::set<std::string> topics_;    // that the daemon sends
-    std::set<std::string> answered_;  // whose questions it sends
+    std::set<std::string> answered_;  // the topics whose questions the daemon sends
     Clock::time_point next_look_{};
     Clock::time_point next_file_look_{};
     Clock::time_point next_news_{};
     bool has_begun_ = false;
+    bool follows_orders_ = false;
     bool is_replaced_ = false;
     std::error_code status_error_;
     std::string told_;  // the last trouble

@@ -54,6 +54,8 @@ Json json_of(const Rule& rule, const Undecided& undecided) {
     std::size_t waiting = rule.waiting.size();
     for (const auto& [why, count] : counts) waiting += count;
     json["waiting"] = waiting;
+    const std::shared_ptr<Event> failing = rule.failing.lock();
+    json["retrying"] = failing ? Json(failing->id) : Json();
     json["group"] = rule.handler.group;
     json["queue"] = rule.handler.queue;
     if (!rule.unavailable.empty() && !rule.waiting.empty())
@@ -81,8 +83,11 @@ std::error_code write_status(const std::string& file, const Runner& runner, cons
         status["problems"].push_back("only keys count in `from`: " + runner.distrust());
     for (const config::Problem& problem : folder.problems())
         status["problems"].push_back(config::to_text(problem));
-    for (const Rule& rule : rules)
+    for (const Rule& rule : rules) {
         if (rule.loop.is_loop()) status["problems"].push_back(loop_text(rule));
+        if (const auto failing = rule.failing.lock())
+            status["problems"].push_back(retry_text(rule, *failing));
+    }
     status["warnings"] = folder.warnings();
     const std::string text = status.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
     // What commands are given is not for everybody.

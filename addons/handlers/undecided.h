@@ -22,7 +22,7 @@ class Undecided {
 public:
     // Ample for the presence of a new member, which is a round trip away.
     static constexpr std::chrono::seconds kPatience{10};
-    // Half of what the handlers' queues leave of the daemon's 8,192 messages and 16 MiB.
+    // An eighth of the 8,192 messages and 16 MiB that the daemon sends a subscription unconfirmed.
     static constexpr std::size_t kOverdueMax = 1024;
     static constexpr std::size_t kOverdueBytesMax = std::size_t{2} << 20;
 

@@ -18,9 +18,10 @@
 namespace hearsay::config {
 namespace {
 
-constexpr std::array<std::string_view, 15> kHandlerKeys{
-    "topic", "from",   "run",   "user",  "timeout", "answer",       "again",          "once",
-    "file",  "sealed", "group", "queue", "grace",   "cut_off_wait", "final_exit_code"};
+constexpr std::array<std::string_view, 17> kHandlerKeys{
+    "topic", "from",   "run",   "user",  "timeout", "answer",       "again",           "once",
+    "file",  "sealed", "group", "queue", "grace",   "cut_off_wait", "final_exit_code", "ordered",
+    "retry"};
 constexpr std::size_t kTopicMax = 255;
 constexpr Duration kTimeoutMax = std::chrono::hours(24);
 
@@ -172,8 +173,8 @@ private:
         for (const Value& value : table.items) {
             if (handler.queue.empty() && (value.name == "grace" || value.name == "cut_off_wait"))
                 refuse(value, "this needs queue");
-            if (!handler.is_worker() && value.name == "final_exit_code")
-                refuse(value, "this needs queue or group");
+            if (handler.is_worker() && (value.name == "ordered" || value.name == "retry"))
+                refuse(value, "this cannot be combined with queue or group");
         }
         if (!handler.file.empty()) {
             if (!handler.topic.empty() || handler.answer || handler.once)
@@ -255,6 +256,10 @@ private:
             take_flag(value, handler.answer);
         } else if (key == "again") {
             take_flag(value, handler.again);
+        } else if (key == "ordered") {
+            take_flag(value, handler.ordered);
+        } else if (key == "retry") {
+            take_flag(value, handler.retry);
         } else if (key == "once") {
             take_flag(value, handler.once);
         } else if (key == "sealed") {

@@ -31,7 +31,9 @@ struct Handler {
     bool names_only_queue = false;  // it takes the queue as it is, and its `topic` is "*"
     Duration grace = {};
     Duration cut_off_wait = {};  // Duration::max(): for ever
-    int final_exit_code = 0;     // by which its command fails a job for good; 0: none
+    int final_exit_code = 0;     // by which its command fails a job or message for good; 0: none
+    bool ordered = true;  // a message waits for an earlier one of its publisher that is missing
+    bool retry = true;    // the command runs again for a message until it succeeds
 
     bool is_worker() const { return !group.empty() || !queue.empty(); }
     bool operator==(const Handler&) const = default;

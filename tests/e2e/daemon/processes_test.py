@@ -104,7 +104,7 @@ class Processes(Case):
         if starter == "handler":
             service = self.service("handlers")
             write_toml(self.a.folder / f"handlers.d/{name}.toml", "[[on]]",
-                       topic=name, from_=["*"], run=words, user=user, timeout=limit)
+                       topic=name, from_=["*"], run=words, user=user, timeout=limit, retry=False)
             eventually(lambda: self.handler_status(name), "the handler to be read")
             self.a.call("publish", b"", topic=name)
             return Job(service, name)

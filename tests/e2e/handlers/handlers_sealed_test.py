@@ -71,8 +71,8 @@ class Sealed(RunCase):
 
     def test_a_table_that_wants_sealed_refuses_plain_text_and_logs_no_output(self):
         self.service.write_file("run", (self.service.files / "run.toml").read_text() + "sealed = true\n")
-        self.service.write("job", "tee -a $OUT; echo $HEARSAY_SEALED >> $OUT; exit 1", "sealed = true\nanswer = true",
-                           publisher="@ops")
+        self.service.write("job", "tee -a $OUT; echo $HEARSAY_SEALED >> $OUT; exit 1",
+                           "sealed = true\nanswer = true\nretry = false", publisher="@ops")
         eventually(lambda: self.service.has_count("job", "sealed", True), "the files to be read")
         refused = self.a.command("ask", *self.to_beta, "t")
         self.assertEqual(refused.returncode, 1)

@@ -14,7 +14,7 @@ class Commands(HandlersCase):
     def test_a_command_has_the_payload_and_says_who_and_what(self):
         a, handlers = self.alone()
         handlers.write("job", 'echo "$HEARSAY_TOPIC $HEARSAY_NAME $(cat) $USER $(id -un)" >> $OUT; '
-                              'echo started; exit 3', publisher="alpha")
+                              'echo started; exit 3', "retry = false", publisher="alpha")
         handlers.write("other", "echo wrong >> $OUT", publisher="beta")
         handlers.start()
         a.call("publish", b"v2 is out", topic="t")
@@ -78,8 +78,8 @@ class Commands(HandlersCase):
 
     def test_commands_that_hang_or_print_without_end_or_fork_are_ended(self):
         a, handlers = self.alone()
-        handlers.write("hangs", "trap '' TERM; setsid sleep 61 & sleep 61", 'timeout = "1s"')
-        handlers.write("prints", "yes", 'timeout = "1s"')
+        handlers.write("hangs", "trap '' TERM; setsid sleep 61 & sleep 61", 'timeout = "1s"\nretry = false')
+        handlers.write("prints", "yes", 'timeout = "1s"\nretry = false')
         handlers.write("quick", "echo quick >> $OUT")
         handlers.start()
         a.call("publish", b"x", topic="t")
@@ -99,18 +99,6 @@ class Commands(HandlersCase):
         handlers.stop(signal.SIGKILL)
         eventually(lambda: not sleeping("65"), "it to end")
         eventually(lambda: a.call("status")["api"]["subscribers"] == 0, "its connection to end")
-
-    def test_what_finds_no_room_is_told_and_the_next_ones_run(self):
-        a, handlers = self.alone()
-        handlers.write("slow", "sleep 0.1; cat >> $OUT")
-        handlers.start()
-        with a.api() as api:
-            for _ in range(70):
-                api.sock.sendall(b'{"op":"publish","topic":"t","sizes":[%s]}\n' %
-                                 b",".join([b"1"] * 100) + b"x" * 100)
-                self.assertTrue(api.read()[0]["ok"])
-        eventually(lambda: "were dropped because the queue was full" in handlers.log, "it to be told")
-        eventually(lambda: handlers.status()["slow.toml"]["dropped"] >= 100, "the status")
 
     def test_a_mistake_stops_only_its_file_and_is_mended_while_it_runs(self):
         a, handlers = self.alone()

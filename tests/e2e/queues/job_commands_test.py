@@ -179,7 +179,7 @@ class Handlers(Commands, JobsCase, HandlersCase):
     def test_mistakes_are_named(self):
         (host,) = self.network_of("a")
         service = self.handlers_at(host)
-        for more, text in (('grace = "1s"', "needs queue"), ("final_exit_code = 3", "needs queue or group"),
+        for more, text in (('grace = "1s"', "needs queue"), ('queue = "q"\nretry = false', "cannot be combined"),
                            ('queue = "q"\nfinal_exit_code = 0', "1 to 255"),
                            ('queue = "q"\ngrace = "31d"', "0s to 30d")):
             service.write("bad", "true", more)

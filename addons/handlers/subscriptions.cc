@@ -1,0 +1,221 @@
+#include "addons/handlers/subscriptions.h"
+
+#include <algorithm>
+#include <fstream>
+
+#include "addons/duties/duty.h"
+#include "api/clients.h"
+#include "api/names.h"
+#include "config/text/timestamp.h"
+#include "os/atomic_file.h"
+#include "os/service_log.h"
+#include "platform/connection.h"
+#include "platform/json.h"
+#include "platform/missing.h"
+
+namespace hearsay::handlers {
+namespace {
+
+constexpr std::chrono::milliseconds kOpenPause{500};
+// Other handlers wait meanwhile. The daemon counts `since` back from when it reads the request, so
+// a subscription asks for this much more.
+constexpr std::uint64_t kRequestTimeoutMs = 1000;
+constexpr std::size_t kReadsPerTurn = 256;
+
+bool subscribes(const Rule& rule) {
+    return !rule.is_removed && !rule.handler.is_worker() && !rule.handler.takes_orders;
+}
+
+// Of the messages that kRequestTimeoutMs adds, only this host's own have an exact date.
+bool is_just_before(const hearsay_item& message, std::uint64_t began_ms) {
+    const std::uint64_t created_ms = config::parse_timestamp(message.created).value_or(0);
+    return message.hops == 0 && created_ms < began_ms &&
+           created_ms + 2 * kRequestTimeoutMs > began_ms;
+}
+
+}  // namespace
+
+Subscriptions::Subscriptions(std::string socket, const std::string& state)
+    : socket_(std::move(socket)), file_(state + "/subscriptions") {
+    std::ifstream file(file_);
+    try {
+        for (const Json& one : Json::parse(file))
+            subscriptions_.push_back({.name = one.at("name"),
+                                      .handler = one.at("handler"),
+                                      .topic = one.at("topic"),
+                                      .began_ms = one.at("began_ms"),
+                                      .is_replaying = one.at("name") == ""});
+    } catch (const Json::exception&) {  // add() starts each handler where its file came into force
+    }
+}
+
+void Subscriptions::update(std::list<Rule>& rules) {
+    const bool is_first = saved_.empty();
+    // A state without that file has all handlers under the name that queued runs still use.
+    if (is_first && subscriptions_.empty() &&
+        std::ranges::any_of(rules, [](const Rule& rule) { return rule.since_ms == 0; }) &&
+        std::ranges::none_of(rules, [](const Rule& rule) { return rule.handler.takes_orders; }))
+        subscriptions_.push_back({api::kHandlersReader, "", api::kRunTopic});
+    for (Subscription& each : subscriptions_) {
+        if (each.rule == nullptr) continue;
+        if (!subscribes(*each.rule) || each.rule->handler.topic != each.topic) each.rule = nullptr;
+        if (each.rule == nullptr || each.rule->handler.ordered != each.is_ordered) close(each);
+    }
+    const auto lacks_one = [&](const Rule& rule) {
+        return subscribes(rule) &&
+               std::ranges::count(subscriptions_, &rule, &Subscription::rule) == 0;
+    };
+    // A file may have been renamed or rearranged while the service was stopped.
+    for (const bool needs_same_name : {true, false})
+        for (Subscription& each : subscriptions_)
+            for (Rule& rule : rules)
+                if (is_first && each.rule == nullptr && each.topic == rule.handler.topic &&
+                    (!needs_same_name || each.handler == rule.handler.name) && lacks_one(rule))
+                    each.rule = &rule;
+    for (Rule& rule : rules)
+        if (lacks_one(rule)) add(rule);
+    // The journal knows runs by their handler's name, so a replay must not reach behind a new name.
+    for (Subscription& each : subscriptions_)
+        if (each.rule != nullptr && each.handler != each.rule->handler.name) {
+            each.handler = each.rule->handler.name;
+            each.began_ms = is_first ? each.rule->began_ms : unix_ms();
+        }
+    save();
+}
+
+void Subscriptions::add(Rule& rule) {
+    const config::Handler& handler = rule.handler;
+    const auto durable = std::ranges::count_if(subscriptions_, [](const Subscription& each) {
+        return each.rule != nullptr && !each.name.empty();
+    });
+    const std::uint64_t number =
+        duties::lot_of(handler.name + handler.topic, std::to_string(rule.began_ms));
+    const std::string name = std::string(api::kHandlersReader) + "." + std::to_string(number);
+    subscriptions_.push_back({static_cast<std::size_t>(durable) < kDurableMax ? name : "",
+                              handler.name, handler.topic, rule.began_ms, &rule});
+}
+
+void Subscriptions::save() {
+    Json all = Json::array();
+    for (const Subscription& each : subscriptions_)
+        all.push_back({{"name", each.name},
+                       {"handler", each.handler},
+                       {"topic", each.topic},
+                       {"began_ms", each.began_ms}});
+    const std::string text = all.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+    if (std::exchange(saved_, text) == text) return;
+    if (const auto error = os::replace_file(file_, text, 0600, os::Durability::synced))
+        os::log_warning("cannot write " + file_ + ": " + error.message());
+}
+
+void Subscriptions::advance(bool may_read, const Take& take) {
+    may_read_ = may_read;
+    if (!may_read) return;
+    for (Subscription& each : subscriptions_) {
+        try {
+            if (each.open_at && *each.open_at <= Clock::now())
+                each.rule == nullptr ? release(each) : open(each);
+            if (!each.open_at && each.rule != nullptr) read(each, take);
+        } catch (const client::Error& error) {
+            if (error.name() == "too_many_readers") each.name.clear();
+            close(each);
+            each.open_at = Clock::now() + kOpenPause;
+            if (each.rule != nullptr)
+                os::log_new_warning(each.problem, each.rule->handler.name + ": " + error.what());
+        }
+    }
+    if (subscriptions_.remove_if(
+            [](const Subscription& each) { return !each.rule && !each.open_at; }) > 0)
+        save();
+}
+
+// A name that the daemon knows resumes, whatever `since` says.
+void Subscriptions::open(Subscription& subscription) {
+    client::Client& client = subscription.client;
+    client.set_timeout(kRequestTimeoutMs);
+    client.connect(socket_);
+    client.set_program_name(api::kHandlersProgram);
+    const std::uint64_t age_ms = std::max(unix_ms(), subscription.began_ms) - subscription.began_ms;
+    const auto since_ms =
+        static_cast<std::uint32_t>(std::min<std::uint64_t>(age_ms + kRequestTimeoutMs, UINT32_MAX));
+    subscription.is_ordered = subscription.rule->handler.ordered;
+    const int ordered = subscription.is_ordered ? 1 : HEARSAY_UNORDERED;
+    if (subscription.name.empty())
+        client.subscribe({subscription.topic}, {nullptr, since_ms, ordered});
+    else
+        client.follow({subscription.topic}, {subscription.name.c_str(), since_ms, ordered, 1});
+    client.set_reconnect();
+    subscription.open_at.reset();
+    if (const std::string text = platform::uncovered_text(client); !text.empty())
+        os::log_warning(text);
+}
+
+// Otherwise the daemon would keep its position for a week. That is all that a refusal costs.
+void Subscriptions::release(Subscription& subscription) {
+    if (!subscription.name.empty()) {
+        subscription.client.set_timeout(kRequestTimeoutMs);
+        subscription.client.connect(socket_);
+        const Json request{{"op", "subscribe"},
+                           {"topics", {subscription.topic}},
+                           {"name", subscription.name},
+                           {"keep", 0}};
+        hearsay_request(subscription.client.get(), request.dump().c_str(), nullptr);
+    }
+    subscription.open_at.reset();
+}
+
+void Subscriptions::close(Subscription& subscription) {
+    subscription.client.set_reconnect(false);
+    hearsay_close(subscription.client.get());
+    subscription.open_at = Clock::now();
+    subscription.has_more = false;
+}
+
+// The daemon bounds a durable subscription, which also has to be read to send its confirmations.
+bool Subscriptions::has_room(const Subscription& subscription) const {
+    const Rule* const rule = subscription.rule;
+    return may_read_ && rule != nullptr && !subscription.open_at &&
+           (!subscription.name.empty() ||
+            (rule->waiting.size() < kAheadMax && rule->waiting_bytes < kAheadBytesMax));
+}
+
+void Subscriptions::read(Subscription& subscription, const Take& take) const {
+    subscription.has_more = true;
+    for (std::size_t i = 0; i < kReadsPerTurn && has_room(subscription); ++i) {
+        const auto item = subscription.client.next(0);
+        subscription.has_more = item.has_value();
+        if (!item) return;
+        const bool is_message = item->kind == HEARSAY_MESSAGE;
+        if (is_message && subscription.is_replaying &&
+            is_just_before(*item, subscription.began_ms)) {
+            hearsay_confirm(subscription.client.get(), item->id);
+        } else if (is_message || !subscription.is_replaying || item->missed > 0) {
+            subscription.is_replaying &= !is_message;
+            take(*item, *subscription.rule);
+        }
+    }
+}
+
+// It fails while the connection is made anew: then the message comes again, and is known.
+void Subscriptions::confirm(const Rule* rule, const std::string& id) {
+    const auto found = std::ranges::find(subscriptions_, rule, &Subscription::rule);
+    if (found == subscriptions_.end()) return;
+    hearsay_confirm(found->client.get(), id.c_str());
+    found->has_more = true;  // the next read tells the daemon
+}
+
+void Subscriptions::add_descriptors(std::vector<pollfd>& descriptors) const {
+    for (const Subscription& each : subscriptions_)
+        if (has_room(each)) descriptors.push_back({each.client.fd(), POLLIN, 0});
+}
+
+int Subscriptions::wait_ms() const {
+    int most = -1;
+    for (const Subscription& each : subscriptions_) {
+        if (each.has_more && has_room(each)) return 0;
+        if (may_read_) most = platform::bounded_wait(each.client, most);
+    }
+    return most;
+}
+
+}  // namespace hearsay::handlers

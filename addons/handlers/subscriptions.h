@@ -1,0 +1,70 @@
+#pragma once
+
+#include <poll.h>
+
+#include <functional>
+#include <list>
+
+#include "addons/handlers/rule.h"
+
+namespace hearsay::handlers {
+
+// Each handler of messages has a subscription of its own, and reads it at its own pace. What it has
+// not got to stays with the daemon, so a slow handler holds up no other.
+//
+// The first kDurableMax subscriptions are durable. After a restart, each further one reads all that
+// is still stored since it began, and the journal keeps it from repeating a run.
+//
+// The file "subscriptions" says which handler has which name, and when it began.
+class Subscriptions {
+public:
+    // Half of the names that the daemon allows a user. The others are left to root's own programs.
+    static constexpr std::size_t kDurableMax = 8;
+    // A handler reads as far ahead as the daemon sends a durable subscription without
+    // confirmations.
+    static constexpr std::size_t kAheadMax = 8192;
+    static constexpr std::size_t kAheadBytesMax = std::size_t{16} << 20;
+
+    using Take = std::function<void(const hearsay_item&, Rule&)>;
+
+    Subscriptions(std::string socket, const std::string& state);
+
+    // After each change of the rules, and before a removed one is destroyed.
+    void update(std::list<Rule>& rules);
+    // Gives `take` the messages and gaps that have come. Without `may_read` it leaves them unread.
+    void advance(bool may_read, const Take& take);
+    void confirm(const Rule* rule, const std::string& id);
+    void add_descriptors(std::vector<pollfd>& descriptors) const;
+    int wait_ms() const;
+
+private:
+    struct Subscription {
+        std::string name;  // empty: it is not durable
+        std::string handler;
+        std::string topic;
+        std::uint64_t began_ms = 0;
+        Rule* rule = nullptr;  // null: its handler has gone, and its name is to be released
+        client::Client client = {};
+        std::optional<Clock::time_point> open_at = Clock::now();  // none: it is open
+        bool is_ordered = true;
+        bool is_replaying = true;  // it has no stored position, and has had no message yet
+        bool has_more = false;     // which would not wake poll()
+        std::string problem = {};  // that was logged last
+    };
+
+    void add(Rule& rule);
+    void save();
+    void open(Subscription& subscription);
+    void release(Subscription& subscription);
+    bool has_room(const Subscription& subscription) const;
+    void read(Subscription& subscription, const Take& take) const;
+    static void close(Subscription& subscription);
+
+    std::string socket_;
+    std::string file_;
+    std::list<Subscription> subscriptions_;
+    std::string saved_;  // the text of the file; empty until the first update()
+    bool may_read_ = false;
+};
+
+}  // namespace hearsay::handlers
