@@ -11,12 +11,13 @@ inline constexpr const char* kHandlersProgram = "hearsay-handlers";
 // The name of its durable subscription.
 inline constexpr const char* kHandlersReader = "handlers";
 
-enum class ClientKind : std::uint8_t { subscriber, responder, worker, unknown };
+enum class ClientKind : std::uint8_t { subscriber, responder, worker, caller, unknown };
 constexpr auto words_of(ClientKind) {
-    return std::array{"subscriber", "responder", "worker", "unknown"};
+    return std::array{"subscriber", "responder", "worker", "caller", "unknown"};
 }
 
-// One connection or channel in one role. Its counts begin when it connects.
+// One connection or channel in one role, or the calls of one process on one topic. Its counts begin
+// when it connects.
 struct Client {
     ClientKind kind = ClientKind::unknown;
     std::uint64_t pid = 0;  // 0: the process is outside the daemon's PID namespace
@@ -32,15 +33,17 @@ struct Client {
     std::uint64_t done = 0;
     std::uint64_t failed = 0;
     std::uint64_t dropped = 0;
-    std::uint64_t open = 0;    // requests or jobs that it has or that wait for it
-    std::uint64_t unread = 0;  // bytes that wait for it in the daemon
+    std::uint64_t declined = 0;  // errors whose status code blames the caller
+    std::uint64_t open = 0;      // requests or jobs that it has or that wait for it
+    std::uint64_t unread = 0;    // bytes that wait for it in the daemon
     Duration lag{};
     std::optional<Duration> latency = {};  // a moving average; null: it has finished nothing
 
-    // "failing", "dropping", "behind", "stuck" or "absent"; empty: none.
+    // "failing", "dropping", "behind", "stuck" or "absent"; of a caller, that of its CalledService.
     std::string problem = {};
     std::uint64_t waiting = 0;  // requests or jobs that wait for a stuck program
-    // Of its last failure or loss: "error", "timeout", "crash", "overload", "slow" or "gap".
+    // Of its last failure or loss: "error", "timeout", "crash", "overload", "absent", "slow" or
+    // "gap".
     std::string cause = {};
     std::optional<Duration> cause_age = {};
     std::string error = {};  // only on its own host, and if "errors" were asked for
@@ -59,6 +62,7 @@ struct Client {
         field.required("done", self.done);
         field.required("failed", self.failed);
         field.required("dropped", self.dropped);
+        field.sparse("declined", self.declined);
         field.required("open", self.open);
         field.required("unread", self.unread);
         field.required("lag", self.lag);
@@ -70,6 +74,7 @@ struct Client {
         field.sparse("error", self.error);
         field.sparse("ended", self.has_ended);
     }
+    bool operator==(const Client&) const = default;
 };
 
 // It is also the payload by which a daemon answers on kClientsTopic.
@@ -82,6 +87,7 @@ struct HostClients {
     std::string status = "ok";
     std::vector<Client> clients = {};  // those with a problem first
     std::uint64_t omitted = 0;         // beyond the limit of one host
+    std::vector<Client> callers = {};  // those with a problem first
 
     static void fields(auto& field, auto& self) {
         field.required("id", self.id);
@@ -91,6 +97,7 @@ struct HostClients {
         field.required("status", self.status);
         field.required("clients", self.clients);
         field.sparse("omitted", self.omitted);
+        field.sparse("callers", self.callers);
     }
 };
 
@@ -118,7 +125,7 @@ inline constexpr std::array<std::uint64_t, 14> kLatencyBoundsUs{
 // What all programs of a host have done for one service, queue or group. These only rise, whichever
 // programs come and go, and start at zero with the daemon.
 struct WorkTotals {
-    std::string kind;  // "request", "queue" or "group"
+    std::string kind;  // "request", "queue", "group" or "call"
     // A responder's pattern, or the name of the queue or group. Empty: all beyond the first 64.
     std::string subject;
     std::uint64_t done = 0;
@@ -127,7 +134,9 @@ struct WorkTotals {
     // How many of the done and failed ones took up to each bound and more than the one before. The
     // last is for longer ones.
     std::vector<std::uint64_t> buckets = {};
-    Duration time{};  // of them all
+    Duration time{};             // of them all
+    std::uint64_t declined = 0;  // they are in the buckets too
+    std::uint64_t absent = 0;    // calls that found no responder
 
     static void fields(auto& field, auto& self) {
         field.required("kind", self.kind);
@@ -137,7 +146,28 @@ struct WorkTotals {
         field.required("dropped", self.dropped);
         field.required("buckets", self.buckets);
         field.required("time", self.time);
+        field.sparse("declined", self.declined);
+        field.sparse("absent", self.absent);
     }
+    bool operator==(const WorkTotals&) const = default;
+};
+
+// What the programs of a host have asked of one service, since the daemon's start.
+struct CalledService {
+    // The pattern of its responders, or else the topic. Empty: all beyond the first 64.
+    std::string topic;
+    // The subject of each is a program's name, or else its user. Empty: all beyond the first 8.
+    std::vector<WorkTotals> callers;
+    std::string problem = {};     // "no_responder" or "failing"; empty: none
+    std::string last_topic = {};  // with a problem: the topic of the last call that had it
+
+    static void fields(auto& field, auto& self) {
+        field.required("topic", self.topic);
+        field.required("callers", self.callers);
+        field.sparse("problem", self.problem);
+        field.sparse("last_topic", self.last_topic);
+    }
+    bool operator==(const CalledService&) const = default;
 };
 
 // The findings on which `check --programs` fails.

@@ -415,8 +415,9 @@ struct Status {
     std::vector<Queue> queues;  // of the whole network
     Health health;
     std::vector<WorkTotals> work;
-    std::optional<Drain> drain;                   // none: this host is not draining
-    bool is_stopping = false;                     // after `leave`, while it hands its work over
+    std::vector<CalledService> calls;
+    std::optional<Drain> drain;  // none: this host is not draining
+    bool is_stopping = false;    // while it finishes or hands over its work
 
     bool is_synced() const { return sync.state == SyncStage::current; }
 
@@ -442,6 +443,7 @@ struct Status {
         field.required("groups", self.groups);
         field.required("queues", self.queues);
         field.required("work", self.work);
+        field.sparse("calls", self.calls);
         field.sparse("drain", self.drain);
         field.sparse("stopping", self.is_stopping);
         Health::fields(field, self.health);

@@ -1,4 +1,5 @@
 // The programs of all hosts, and how they do their work.
+#include <algorithm>
 #include <cstdio>
 #include <map>
 #include <set>
@@ -43,6 +44,8 @@ std::string client_role_text(const api::Client& client) {
 std::string client_state_text(const api::Client& client) {
     std::string text = client.has_ended ? "ended" : client.problem.empty() ? "ok" : "";
     if (!client.problem.empty()) text += (text.empty() ? "" : ", ") + printable(client.problem);
+    std::ranges::replace(text, '_', ' ');
+    if (client.declined > 0) text += ", " + std::to_string(client.declined) + " declined";
     if (client.waiting > 0) text += ", " + std::to_string(client.waiting) + " waiting";
     if (client.unread > 0 && client.lag > Duration{})
         text += ", " + size_text(client.unread) + " unread";
@@ -55,7 +58,8 @@ Table clients_table(const api::Clients& reply) {
     Table table({"HOST", "PID", "USER", "NAME", "ROLE", "TOPICS", "DONE", "FAILED", "DROPPED",
                  "OPEN", "LAG", "LATENCY", "STATE"});
     for (const std::size_t column : {1U, 6U, 7U, 8U, 9U, 10U, 11U}) table.right_align(column);
-    for (const api::HostClients& host : reply.hosts)
+    for (api::HostClients host : reply.hosts) {
+        host.clients.insert(host.clients.end(), host.callers.begin(), host.callers.end());
         for (const api::Client& client : host.clients)
             table.row(
                 {printable(host.label), client.pid == 0 ? "-" : std::to_string(client.pid),
@@ -65,6 +69,7 @@ Table clients_table(const api::Clients& reply) {
                  std::to_string(client.open), client.lag == Duration{} ? "-" : age_text(client.lag),
                  optional_rtt(client.latency), client_state_text(client)},
                 client.problem.empty() ? Color::none : Color::red, 12);
+    }
     return table;
 }
 
@@ -101,8 +106,10 @@ api::Clients ask_for_clients(const Globals& globals, const ClientsOptions& optio
 void print_clients(api::Clients reply, const Globals& globals, const ClientsOptions& options) {
     if (options.only_problems) {
         for (api::HostClients& host : reply.hosts) {
-            std::erase_if(host.clients, [](const api::Client& one) { return one.problem.empty(); });
-            if (host.clients.empty()) host.omitted = 0;  // those with a problem come first
+            for (std::vector<api::Client>* const list : {&host.clients, &host.callers})
+                std::erase_if(*list, [](const api::Client& one) { return one.problem.empty(); });
+            // Those with a problem come first.
+            if (host.clients.empty() && host.callers.empty()) host.omitted = 0;
         }
         reply.json = api::to_json(reply);
     }
@@ -135,7 +142,7 @@ void list_clients(const Globals& globals, const ClientsOptions& options) {
 void add_clients(CLI::App& app, Globals& globals) {
     auto options = std::make_shared<ClientsOptions>();
     CLI::App& verb = *app.add_subcommand(
-        "clients", "List the subscribers, responders and workers of all hosts, with their counts");
+        "clients", "List the subscribers, responders, callers and workers of all hosts");
     verb.add_option("topic", options->topic,
                     "List only the programs that use this topic or pattern")
         ->type_name("TOPIC");

@@ -35,6 +35,7 @@ struct KeepingOptions {
     std::vector<std::string> roles;
     bool is_removed = false;
     bool is_for_everyone = false;
+    bool is_about_answering = false;
     bool is_sure = false;
     bool is_recovery = false;
     std::string step;
@@ -140,8 +141,12 @@ void set_role(const Globals& globals, const KeepingOptions& options) {
 
 void allow(const Globals& globals, const KeepingOptions& options) {
     if (options.is_for_everyone != options.roles.empty())
-        throw Stop{kExitUsage, "give one or more roles that may publish there, or --everyone"};
-    Json request{{"topic", options.topic}, {"roles", options.roles}};
+        throw Stop{kExitUsage, std::string("give one or more roles that may ") +
+                                   (options.is_about_answering ? "answer" : "publish") +
+                                   " there, or --everyone"};
+    const bool has_prefix = options.is_about_answering && !options.topic.empty();
+    const std::string prefix(has_prefix ? config::kAclAnswerPrefix : "");
+    Json request{{"topic", prefix + options.topic}, {"roles", options.roles}};
     if (options.is_sure) request["sure"] = true;
     Visit(globals).ask("network.allow", request);
 }
@@ -176,19 +181,20 @@ void restrict_role(const Globals& globals, const KeepingOptions& options) {
 void print_acls(const std::vector<api::TopicRule>& acls, const Painter& paint) {
     Table topics({"TOPIC", "ONLY"});
     std::map<std::string, std::vector<std::string>> limits;
-    bool has_topics = false;
+    Table answers({"TOPIC", "ANSWERED ONLY BY"});
     for (const api::TopicRule& rule : acls) {
         if (const auto limit = config::role_limit_in(rule.topic)) {
             limits[std::string(limit->role)].emplace_back(limit->pattern);
+        } else if (const auto pattern = config::answered_pattern_in(rule.topic)) {
+            answers.row({printable(std::string(*pattern)), comma_list(rule.roles)});
         } else {
             topics.row({printable(rule.topic), comma_list(rule.roles)});
-            has_topics = true;
         }
     }
-    if (has_topics) std::printf("\n%s", topics.text(paint).c_str());
     Table roles({"ROLE", "PUBLISHES ONLY"});
     for (const auto& [role, patterns] : limits) roles.row({printable(role), comma_list(patterns)});
-    if (!limits.empty()) std::printf("\n%s", roles.text(paint).c_str());
+    for (const Table* const table : {&topics, &answers, &roles})
+        if (!table->empty()) std::printf("\n%s", table->text(paint).c_str());
 }
 
 std::string joining_text(const api::Rules& rules) {
@@ -324,12 +330,16 @@ void add_keeping(CLI::App& network, Globals& globals) {
                       "Confirm that a role is revoked although no host is known to have it");
 
     const KeepingVerb rule =
-        add_verb(network, globals, "allow", "Restrict publishing on a topic to roles (ACL)", allow);
+        add_verb(network, globals, "allow",
+                 "Restrict publishing or answering on a topic to roles (ACL)", allow);
     rule.app
         .add_option("TOPIC", rule.options.topic,
                     "Topic to protect, or a pattern with * and ? (quote it)")
         ->required();
     rule.app.add_option("ROLE", rule.options.roles, "Roles whose hosts may publish on the topic");
+    rule.app.add_flag(
+        "--answer", rule.options.is_about_answering,
+        "Restrict which hosts may answer the topic's requests, instead of publishing");
     rule.app.add_flag("--everyone", rule.options.is_for_everyone,
                       "Remove the topic's ACL, so that every host may publish on it");
     rule.app.add_flag("--yes", rule.options.is_sure,

@@ -31,6 +31,32 @@ struct TopOptions {
     bool reconnects = false;
 };
 
+// The requests on one topic since the daemon's start.
+struct RequestCounts {
+    std::uint64_t asked = 0;     // by this host's programs
+    std::uint64_t received = 0;  // for them
+    std::uint64_t asked_failed = 0;
+    std::uint64_t received_failed = 0;
+};
+using Requests = std::map<std::string, RequestCounts>;
+
+Requests requests_in(const api::Status& status) {
+    Requests requests;
+    const auto add = [](const api::WorkTotals& totals, std::uint64_t& all, std::uint64_t& failed) {
+        const std::uint64_t failures = totals.failed + totals.dropped + totals.absent;
+        all += totals.done + totals.declined + failures;
+        failed += failures;
+    };
+    for (const api::CalledService& service : status.calls)
+        for (const api::WorkTotals& totals : service.callers)
+            add(totals, requests[service.topic].asked, requests[service.topic].asked_failed);
+    for (const api::WorkTotals& totals : status.work)
+        if (totals.kind == "request")
+            add(totals, requests[totals.subject].received,
+                requests[totals.subject].received_failed);
+    return requests;
+}
+
 // Everything the view is made of, asked at one moment.
 struct Sample {
     api::Status status;
@@ -53,6 +79,7 @@ public:
         for (const api::Link& link : before.links) links_[link.id] = link;
         for (const api::Topic& topic : before.topics) topics_[topic.name] = topic;
         counters_ = before.status.counters;
+        requests_ = requests_in(before.status);
     }
     double of_link(const api::Link& link, std::uint64_t api::Link::*figure) const {
         const auto before = links_.find(link.id);
@@ -61,6 +88,11 @@ public:
     double of_topic(const api::Topic& topic, std::uint64_t api::Topic::*figure) const {
         const auto before = topics_.find(topic.name);
         return rate(before == topics_.end() ? 0 : before->second.*figure, topic.*figure);
+    }
+    double of_requests(const Requests::value_type& now,
+                       std::uint64_t RequestCounts::*figure) const {
+        const auto before = requests_.find(now.first);
+        return rate(before == requests_.end() ? 0 : before->second.*figure, now.second.*figure);
     }
     double of_counter(const std::string& name, std::uint64_t now) const {
         return rate(api::count_of(counters_, name), now);
@@ -76,6 +108,7 @@ private:
     std::map<std::string, api::Link> links_;
     std::map<std::string, api::Topic> topics_;
     api::Entries<std::uint64_t> counters_;
+    Requests requests_;
 };
 
 // Sorted by rate, the busiest first.
@@ -134,6 +167,28 @@ std::string topics_text(const Sample& now, const Rates& rates, const Painter& pa
     return "\n" + table.text(paint);
 }
 
+// Requests go straight to their host, so this one sees only its own.
+std::string requests_text(const Sample& now, const Rates& rates, const Painter& paint,
+                          std::size_t most) {
+    Table table({"REQUESTS", "ASKED", "FAILED", "RECEIVED", "FAILED", "TOTAL"});
+    for (std::size_t column = 1; column <= 5; ++column) table.right_align(column);
+    std::vector<Row> rows;
+    for (const auto& one : requests_in(now.status)) {
+        const auto rate = [&](auto figure) { return rates.of_requests(one, figure); };
+        rows.push_back({rate(&RequestCounts::asked) + rate(&RequestCounts::received),
+                        {one.first.empty() ? "(others)" : printable(one.first),
+                         per_second(rate(&RequestCounts::asked)),
+                         per_second(rate(&RequestCounts::asked_failed)),
+                         per_second(rate(&RequestCounts::received)),
+                         per_second(rate(&RequestCounts::received_failed)),
+                         total_text(std::max(one.second.asked, one.second.received))}});
+    }
+    if (rows.empty())
+        return "\nNo requests on this host. `hearsay clients` shows those of all hosts.\n";
+    add_rows(table, std::move(rows), most);
+    return "\n" + table.text(paint);
+}
+
 std::string links_text(const Sample& now, const Rates& rates, const Painter& paint,
                        std::size_t most) {
     Table table({"LINK", "IN", "OUT", "PACKETS IN", "PACKETS OUT", "LOST", "QUEUED", "RTT"});
@@ -176,6 +231,14 @@ Json rates_json(const Sample& now, const Rates& rates) {
         topics.push_back({{"topic", topic.name},
                           {"messages", rates.of_topic(topic, &api::Topic::messages)},
                           {"bytes", rates.of_topic(topic, &api::Topic::bytes)}});
+    Json requests = Json::array();
+    for (const auto& one : requests_in(now.status))
+        requests.push_back(
+            {{"topic", one.first},
+             {"asked", rates.of_requests(one, &RequestCounts::asked)},
+             {"asked_failed", rates.of_requests(one, &RequestCounts::asked_failed)},
+             {"received", rates.of_requests(one, &RequestCounts::received)},
+             {"received_failed", rates.of_requests(one, &RequestCounts::received_failed)}});
     Json links = Json::array();
     for (const api::Link& link : now.links)
         links.push_back({{"id", link.id},
@@ -190,8 +253,9 @@ Json rates_json(const Sample& now, const Rates& rates) {
     Json refused = Json::object();
     for (const auto& [name, count] : now.status.counters)
         (is_refusal(name) ? refused : counters)[name] = rates.of_counter(name, count);
-    return {{"schema", 1},    {"over", rates.seconds()}, {"topics", topics},
-            {"links", links}, {"refused", refused},      {"counters", counters}};
+    return {{"schema", 1},         {"over", rates.seconds()}, {"topics", topics},
+            {"links", links},      {"refused", refused},      {"counters", counters},
+            {"requests", requests}};
 }
 
 void top(const Globals& globals, const TopOptions& options, QuitKey& quit, std::uint64_t& shown) {
@@ -211,6 +275,7 @@ void top(const Globals& globals, const TopOptions& options, QuitKey& quit, std::
         else
             screen.show(head_text(now, rates, globals.paint) +
                         topics_text(now, rates, globals.paint, most) +
+                        requests_text(now, rates, globals.paint, most) +
                         links_text(now, rates, globals.paint, most) +
                         refusals_text(now, rates, globals.paint, most) +
                         (quit.is_active() && count == 0 ? "\nPress q to quit.\n" : ""));

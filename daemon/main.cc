@@ -117,10 +117,7 @@ void run(const config::Config& config, const std::string& config_file,
         loop, node, config, [&node](std::string_view text) { node.log().warning("api", text); },
         [&node](std::string_view text) { node.log().audit(text); }, config_file);
     control.report_losses_to([&node](std::string_view text) { node.log().warning("", text); });
-    Service service(loop, node, os::SdNotify::from_environment(), [&] {
-        control.take_no_more();
-        control.stop_node();
-    });
+    Service service(loop, node, os::SdNotify::from_environment(), [&] { control.stop_node(); });
     if (Installation::current().is_of_user && usual_socket() != config.api.socket)
         node.log().warning("", "to make programs use this daemon: export HEARSAY_SOCKET='" +
                                    config.api.socket + "'");

@@ -34,6 +34,7 @@ Json row_of(const api::HostClients& host, const api::Client& program) {
             {"done", program.done},
             {"failed", program.failed},
             {"dropped", program.dropped},
+            {"declined", program.declined},
             {"open", program.open},
             {"lag", seconds_json(program.lag)},
             {"latency", seconds_json(program.latency)},
@@ -48,12 +49,13 @@ Json list_of(const api::Clients& all) {
     Json& rows = list["programs"];
     for (const bool has_problem : {true, false})
         for (const api::HostClients& host : all.hosts)
-            for (const api::Client& program : host.clients)
-                if (program.problem.empty() != has_problem && rows.size() < kProgramsMax)
-                    rows.push_back(row_of(host, program));
+            for (const auto* const programs : {&host.clients, &host.callers})
+                for (const api::Client& program : *programs)
+                    if (program.problem.empty() != has_problem && rows.size() < kProgramsMax)
+                        rows.push_back(row_of(host, program));
     std::uint64_t count = 0;
     for (const api::HostClients& host : all.hosts) {
-        count += host.clients.size() + host.omitted;
+        count += host.clients.size() + host.callers.size() + host.omitted;
         if (host.status != "ok")
             list["unheard"].push_back(
                 {{"id", host.id}, {"label", host.label}, {"status", host.status}});

@@ -19,6 +19,11 @@ std::optional<RoleLimit> role_limit_in(std::string_view subject) {
     return RoleLimit{subject.substr(0, slash), subject.substr(slash + 1)};
 }
 
+std::optional<std::string_view> answered_pattern_in(std::string_view subject) {
+    if (!subject.starts_with(kAclAnswerPrefix)) return std::nullopt;
+    return subject.substr(kAclAnswerPrefix.size());
+}
+
 void TopicDemands::add(std::string_view subject, const std::vector<std::string>& roles,
                        std::string_view topic) {
     // A reply has no topic. It counts only at a host that has asked its sender, and the request

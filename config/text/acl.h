@@ -15,6 +15,8 @@ inline constexpr std::string_view kAclReportPrefix = "hearsay/ran/";
 // Followed by "ROLE/PATTERN". Such an ACL restricts a role to some topics, where any other
 // restricts topics to some roles.
 inline constexpr std::string_view kAclLimitPrefix = "hearsay/only/";
+// Followed by a pattern. Such an ACL says which roles may answer the requests on those topics.
+inline constexpr std::string_view kAclAnswerPrefix = "hearsay/responders/";
 // api::kRespondersKey, which a restricted role may always set, so that other hosts know which
 // requests a host answers.
 inline constexpr std::string_view kAclRespondersKey = "hearsay/answers";
@@ -51,6 +53,8 @@ struct RoleLimit {
 std::string acl_subject(const RoleLimit& limit);
 // Points into `subject`. nullopt: it is an ordinary pattern.
 std::optional<RoleLimit> role_limit_in(std::string_view subject);
+// The pattern of an ACL on answering, which points into `subject`. nullopt: it is another ACL.
+std::optional<std::string_view> answered_pattern_in(std::string_view subject);
 
 // What all ACLs together demand of a host that publishes on one topic, or sets one key: a role of
 // each ACL that matches, and, if any of its roles is restricted, one whose limits have the topic.

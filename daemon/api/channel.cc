@@ -58,10 +58,12 @@ std::size_t ApiChannel::count_patterns() {
 
 void ApiChannel::check_rights() {
     if (publisher_) publisher_->check_rights();
-    const bool is_out_of_group = hub_.workers().is_barred(program_);
+    Questions& questions = hub_.questions();
+    const bool lacks_role = hub_.workers().is_barred(program_) ||
+                            questions.access().refuse(questions.answering().patterns_of(program_));
     for (const auto& [right, subjects] : awaited())
         for (const std::string& subject : subjects) {
-            if (caller_.may(right, subject) && !is_out_of_group) continue;
+            if (caller_.may(right, subject) && !lacks_role) continue;
             AuditEntry entry(output_.is_channel() ? "channel.close" : "connection.close");
             entry.add("topic", subject).set_result("forbidden");
             // There can be thousands of channels, and the log has a bound for refusals.

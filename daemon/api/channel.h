@@ -57,7 +57,8 @@ private:
     Caller& caller_;
     ApiReader& reader_;
     Output output_;
-    SocketProgram program_{hub_.lines(), output_, hub_.spool_disk(), hub_.programs().ledger()};
+    SocketProgram program_{hub_.lines(), output_, hub_.spool_disk(), hub_.programs().ledger(),
+                           hub_.programs().calls()};
     std::optional<Publisher> publisher_;
     SubscriberConnection subscriber_{hub_.feed(), program_};
     ApiHub::Place place_;

@@ -43,8 +43,8 @@ constexpr Duration kRetryInterval = std::chrono::seconds(1);
 constexpr Duration kFileInterval = std::chrono::seconds(1);
 // A stop usually waits for one round trip and one sync.
 constexpr Duration kHandoverInterval = std::chrono::milliseconds(5);
-// How long a stop waits for open requests for one reply. It runs beside the longer wait for the
-// handover of jobs, so it needs no more time from the service manager. Longer ones need `drain`.
+// How long each step of a stop waits for open requests. Longer ones need `drain`. Both steps count
+// towards the wait for the handover of jobs, so they need no more time from the service manager.
 constexpr Duration kCallsWaitMax = std::chrono::seconds(3);
 
 // Of a socket that does not block: nothing is wrong, there is only nothing to do.
@@ -224,6 +224,8 @@ struct Control::Parts {
     void resume_soon();
     void resume_all();
     void leave_soon();
+    void begin_stop();
+    void take_no_more();
     bool finish_calls();
     void stop_node_when_ready();
     void handle_room();
@@ -250,7 +252,10 @@ struct Control::Parts {
     bool is_resume_posted = false;
     bool are_letters_posted = false;
     bool is_leave_wanted = false;
-    std::optional<Instant> calls_end_at;  // once the daemon has been told to stop
+    std::optional<Instant> stop_began;
+    bool has_left = false;       // the first step of the stop is over
+    bool closes_socket = false;  // at the end of that step; not after the operation `leave`
+    std::optional<Instant> calls_end_at;  // once the socket is closed
     // Posted work may come after this has gone.
     std::shared_ptr<bool> is_alive = std::make_shared<bool>(true);
     RunsFile runs_file;
@@ -521,10 +526,24 @@ void Control::Parts::resume_all() {
 void Control::Parts::leave_soon() {
     is_leave_wanted = false;
     loop.post([this, alive = std::weak_ptr(is_alive)] {
-        if (alive.expired()) return;
-        hub.messaging().leave();
-        stop_node_when_ready();
+        if (!alive.expired()) begin_stop();
     });
+}
+
+void Control::Parts::begin_stop() {
+    stop_began = stop_began.value_or(Loop::now());
+    hub.questions().leave();
+    stop_node_when_ready();
+}
+
+void Control::Parts::take_no_more() {
+    file_timer.stop();
+    // Whoever is in the backlog may have written requests, and takes them for delivered.
+    if (listening && shutdown(socket->fd(), SHUT_RD) == 0)
+        while (accept_one()) continue;
+    listening.reset();
+    socket.reset();
+    calls_end_at = Loop::now() + kCallsWaitMax;
 }
 
 // Returns false while a connection has input left, or calls that have come with the last of it.
@@ -545,6 +564,15 @@ bool Control::Parts::finish_calls() {
 }
 
 void Control::Parts::stop_node_when_ready() {
+    if (!has_left) {
+        const Duration spent = Loop::now() - *stop_began;
+        if (spent < kCallsWaitMax && hub.questions().answering().has_unfinished())
+            return stop_timer.start_in(kHandoverInterval);
+        has_left = true;
+        hub.questions().for_one().stop_waiting();
+        hub.messaging().leave(spent);
+    }
+    if (closes_socket && !calls_end_at) take_no_more();
     if (!finish_calls() || hub.questions().may_still_be_asked() || !hub.queues().has_handed_over())
         return stop_timer.start_in(kHandoverInterval);
     if (calls_end_at)
@@ -586,24 +614,15 @@ Control::~Control() { stop(); }
 
 std::size_t Control::client_count() const { return parts_ ? parts_->connections.size() : 0; }
 
-void Control::take_no_more() {
-    if (!parts_) return;
-    parts_->hub.messaging().leave();
-    parts_->file_timer.stop();
-    // Whoever is in the backlog may have written requests, and takes them for delivered.
-    if (parts_->listening && shutdown(parts_->socket->fd(), SHUT_RD) == 0)
-        while (parts_->accept_one()) continue;
-    parts_->listening.reset();
-    parts_->socket.reset();
-    if (!parts_->calls_end_at) parts_->calls_end_at = Loop::now() + kCallsWaitMax;
-}
-
 void Control::report_losses_to(std::function<void(std::string_view)> report) {
     parts_->hub.workers().on_loss = std::move(report);
 }
 
 void Control::stop_node() {
-    if (parts_) parts_->stop_node_when_ready();
+    if (!parts_) return;
+    parts_->hub.note_stopping();
+    parts_->closes_socket = true;
+    parts_->begin_stop();
 }
 
 void Control::stop() {

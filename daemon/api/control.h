@@ -31,13 +31,12 @@ public:
 
     std::size_t client_count() const;
 
-    // The daemon says goodbye: it takes no more connections, and with stop_node() no more requests.
-    // Subscribers still get what comes, as it counts as delivered.
-    void take_no_more();
     // Where the warnings about lost jobs go instead, as the log limits the rate of the others.
     void report_losses_to(std::function<void(std::string_view)> report);
-    // Stops the node, as soon as the open requests for one reply have ended and other holders have
-    // the jobs of this host's queues.
+    // Stops the node in two steps. First its responders get no new requests and finish the open
+    // ones, while all else works as usual, since they may need it. Then it takes no more
+    // connections and input, and waits for the replies to its programs' calls and until other
+    // holders have the jobs of its queues. Subscribers get what comes until the end.
     void stop_node();
 
     // Writes what can be written at once, closes every connection, removes the socket.

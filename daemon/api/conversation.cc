@@ -1,7 +1,6 @@
 #include "daemon/api/conversation.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "api/json/reader.h"
@@ -184,15 +183,7 @@ void Conversation::end_named() {
 
 bool Conversation::has_open_calls() {
     if (current_publisher() != nullptr && current_publisher()->is_answering()) return true;
-    Questions& questions = hub_.questions();
-    bool is_open = questions.for_one().count_of(own_.program()) > 0;
-    std::set<const Program*> programs{&own_.program()};
-    channels_.for_each([&](ApiChannel& channel) { programs.insert(&channel.program()); });
-    questions.answering().for_each_open(
-        [&](const Program& program, const IncomingQuestion& question, Instant) {
-            is_open |= question.is_for_one && programs.contains(&program);
-        });
-    return is_open;
+    return hub_.questions().for_one().count_of(own_.program()) > 0;
 }
 
 bool Conversation::only_makes_calls() const {

@@ -38,7 +38,7 @@ public:
     void end_named();
     // The end of the input will be the daemon's doing, and so cancels no question.
     void expect_own_end() { is_end_own_ = true; }
-    // It has asked a question for one reply or works on one, and that has not ended.
+    // It has asked a question for one reply that has not ended, or is in the middle of a reply.
     bool has_open_calls();
     // It has only published, asked and inspected, and no question of it is open.
     bool only_makes_calls() const;

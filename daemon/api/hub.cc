@@ -149,6 +149,7 @@ ApiContext ApiHub::context() {
     use.warn_of_decision = [this](const auto& banned) { return queues().warn_of_decision(banned); };
     use.troubled_programs = [this](const Caller& caller) { return programs_.problems(caller); };
     use.work = [this](const Caller& caller) { return programs_.totals(caller); };
+    use.calls = [this](const Caller& caller) { return programs_.called_services(caller); };
     use.drain = [this](const Caller& caller) { return drain_.describe(caller); };
     if (environment_.crowd) use.crowd = environment_.crowd();
     for (const Client& client : clients_) {

@@ -57,7 +57,7 @@ public:
     void handle_delivery(gossip::DeliveryRun run);
     void handle_event(const gossip::Event& event);
     void handle_reload();
-    // A program has asked the daemon to stop. It goes on serving until it has handed over its work.
+    // The daemon has been told to stop. It goes on serving until it has handed over its work.
     void note_stopping();
     // To be called every 10 seconds.
     void sample_rates();

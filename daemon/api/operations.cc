@@ -201,7 +201,11 @@ void answer_questions(ApiChannel& from, const AnswerRequest& request) {
     TopicPatterns topics;
     if (const auto error = add_patterns(topics, request.topics))
         return from.output().reply_error(request, *error);
+    RequestAccess& access = from.hub().questions().access();
+    if (const auto error = access.refuse(request.topics))
+        return from.output().reply_error(request, *error);
     auto warnings = from.caller().warn_of_missed(ApiRight::answer, request.topics);
+    access.warn_of_missed(request.topics, warnings);
     const bool aims_inside = std::ranges::any_of(
         request.topics, [](const std::string& pattern) { return pattern.starts_with("hearsay"); });
     for (const std::string_view topic : {api::kRunTopic, api::kOffersTopic})

@@ -32,11 +32,12 @@ public:
     // The program has gone. Its Subscriber removes itself.
     void remove(const Program& program);
 
-    // The daemon stops. Precondition: the node has not been told yet.
-    void leave() {
+    // The daemon stops, and has used `spent` of its time for that. Precondition: the node has not
+    // been told yet.
+    void leave(Duration spent = {}) {
         questions_.leave();
         groups_.leave();
-        queues_.leave();
+        queues_.leave(spent);
     }
 
     // It takes effect with the next serve(). See docs/decisions/services.md#draining.

@@ -57,14 +57,15 @@ std::string trouble_text(const api::Client& client) {
                    ? "has lost " + std::to_string(client.dropped) + " messages"
                    : "was too busy for " + std::to_string(client.dropped) + " requests";
     return "has failed " + std::to_string(client.failed) + " of " +
-           std::to_string(client.done + client.failed) +
+           std::to_string(client.done + client.declined + client.failed) +
            (client.kind == api::ClientKind::worker ? " attempts" : " requests") +
            ", and most of the latest (" + client.cause + ")";
 }
 
-// A loss makes `check` warn. The other problems of programs are advice.
+// A loss or a broken service makes `check` warn. The other problems of programs are advice.
 bool has_lost_work(const api::Client& client) {
-    return client.problem == "dropping" || (client.problem == "absent" && client.dropped > 0);
+    return client.problem == "dropping" || (client.problem == "absent" && client.dropped > 0) ||
+           (client.problem == "failing" && client.kind == api::ClientKind::responder);
 }
 
 Finding program_finding(std::string_view code, const api::Client& client) {

@@ -226,10 +226,27 @@ groups:
           summary: "Work stands still on {{ $labels.instance }} ({{ $labels.code }})"
           description: "There: hearsay status names the work, and what it waits for"
 
+      # The daemon has already waited five seconds, for a service that is only restarting.
+      - alert: HearsayServiceAbsent
+        expr: count by (topic) (hearsay_call_problem{problem="no_responder"})
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.topic }} is called, and has no responder"
+          description: "hearsay clients --problems lists the callers"
+
+      # Only callers see a responder whose host crashes or does not reply.
+      - alert: HearsayCallsFail
+        expr: count by (topic) (hearsay_call_problem{problem="failing"})
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "At least half of the calls of {{ $labels.topic }} fail on {{ $value }} hosts"
+          description: "hearsay clients '{{ $labels.topic }}' lists the callers and responders"
+
       # A service can fail too often although no single program of it fails half of its requests.
       - alert: HearsayRequestsFail
         expr: >-
-          sum by (topic) (rate(hearsay_requests_total{outcome!="done"}[5m]))
+          sum by (topic) (rate(hearsay_requests_total{outcome=~"failed|dropped"}[5m]))
           / sum by (topic) (rate(hearsay_requests_total[5m])) > 0.1
         for: 5m
         labels: {severity: warning}

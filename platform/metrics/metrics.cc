@@ -358,36 +358,60 @@ void write_durations(Page& page, const api::WorkTotals& totals, const Labels& la
     page.sample(seconds_json(totals.time), labels, "_sum");
 }
 
+using LabelledTotals = std::vector<std::pair<const api::WorkTotals*, Labels>>;
+
+void write_totals(Page& page, const std::string& name, const std::string& what,
+                  const LabelledTotals& rows) {
+    if (rows.empty()) return;
+    page.counter(name + "s", "Number of " + what + ", by outcome.");
+    for (const auto& [totals, labels] : rows) {
+        std::vector<std::pair<const char*, std::uint64_t>> counts{
+            {"done", totals->done}, {"failed", totals->failed}, {"dropped", totals->dropped}};
+        if (name != "job_attempt") counts.emplace_back("declined", totals->declined);
+        if (name == "call") counts.emplace_back("absent", totals->absent);
+        for (const auto& [outcome, count] : counts) {
+            Labels all = labels;
+            all.emplace_back("outcome", outcome);
+            page.sample(count, all);
+        }
+    }
+    page.histogram(name + "_duration_seconds",
+                   "Duration of the done and failed " + what + ", in seconds.");
+    for (const auto& [totals, labels] : rows) write_durations(page, *totals, labels);
+}
+
 // Each host counts only its own programs, so these are added over hosts. The daemon bounds the
 // subjects.
 void write_work(Page& page, const std::vector<api::WorkTotals>& work) {
-    const auto write = [&](const std::string& name, const std::string& what, bool of_requests) {
-        std::vector<std::pair<const api::WorkTotals*, Labels>> rows;
-        for (const api::WorkTotals& totals : work) {
-            if ((totals.kind == "request") != of_requests) continue;
-            rows.emplace_back(
-                &totals, of_requests ? Labels{{"topic", totals.subject}}
-                                     : Labels{{"kind", totals.kind}, {"name", totals.subject}});
-        }
-        if (rows.empty()) return;
-        page.counter(name + "s", "Number of " + what + ", by outcome.");
-        for (const auto& [totals, labels] : rows)
-            for (const auto& [outcome, count] :
-                 {std::pair{"done", totals->done}, std::pair{"failed", totals->failed},
-                  std::pair{"dropped", totals->dropped}}) {
-                Labels all = labels;
-                all.emplace_back("outcome", outcome);
-                page.sample(count, all);
-            }
-        page.histogram(name + "_duration_seconds",
-                       "Duration of the done and failed " + what + ", in seconds.");
-        for (const auto& [totals, labels] : rows) write_durations(page, *totals, labels);
-    };
-    write("request", "requests to this host's responders", true);
-    write("job_attempt", "attempts at jobs by this host's workers", false);
+    LabelledTotals requests;
+    LabelledTotals attempts;
+    for (const api::WorkTotals& totals : work) {
+        if (totals.kind == "request")
+            requests.emplace_back(&totals, Labels{{"topic", totals.subject}});
+        else
+            attempts.emplace_back(&totals, Labels{{"kind", totals.kind}, {"name", totals.subject}});
+    }
+    write_totals(page, "request", "requests to this host's responders", requests);
+    write_totals(page, "job_attempt", "attempts at jobs by this host's workers", attempts);
 }
 
-// Names and process ids are no labels, since nothing bounds how many come and go.
+void write_calls(Page& page, const std::vector<api::CalledService>& services) {
+    LabelledTotals rows;
+    for (const api::CalledService& service : services)
+        for (const api::WorkTotals& totals : service.callers)
+            rows.emplace_back(&totals,
+                              Labels{{"topic", service.topic}, {"caller", totals.subject}});
+    write_totals(page, "call", "requests that this host's programs have asked", rows);
+    page.gauge("call_problem",
+               "1 for each service that this host's programs call, and that has no responder or is "
+               "failing.");
+    for (const api::CalledService& service : services)
+        if (!service.problem.empty())
+            page.sample(1, {{"topic", service.topic.empty() ? service.last_topic : service.topic},
+                            {"problem", service.problem}});
+}
+
+// Names and process ids are no labels here, since nothing bounds how many come and go.
 void write_programs(Page& page, const api::HostClients& host) {
     std::map<std::pair<std::string, std::string>, int> counts;
     for (const api::Client& program : host.clients)
@@ -460,6 +484,7 @@ std::string ask_for_metrics(client::Client& daemon) {
     write_groups(page, status.groups);
     write_queues(page, status.queues);
     write_work(page, status.work);
+    write_calls(page, status.calls);
     for (const auto& self : client::ask_for<api::Clients>(daemon, R"("local":true)").hosts)
         write_programs(page, self);
     write_drain(page, status.drain);

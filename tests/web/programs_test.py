@@ -6,6 +6,7 @@ import pathlib
 import time
 
 from support import machine
+from support.api import Refused
 from support.console import Console, open_browser
 from support.crowd import Crowd
 from support.waiting import eventually
@@ -89,6 +90,26 @@ class Programs(Console):
         self.assertEqual(self.problems().count(str(os.getpid())), 1, "the finding and the row are one problem")
         for web in (site, own):
             self.assertNotIn("private", web.get("/state")[1] + web.get("/metrics")[1])
+
+    def test_callers_are_listed_and_a_service_that_has_stopped_is_named_until_it_is_back(self):
+        a, b = self.network_of("alpha", "beta")
+        responder = self.program(a, "cards", "answer", topics=["pay"])
+        caller = self.program(b, "checkout", "ask", payload=b"", topic="pay", one=True, wait_for_responder=True)
+        responder.call("reply", b"", question=responder.next_event("question")[0]["question"])
+        self.browser.open(self.web(a).url + "#programs", 1280)
+        self.soon(lambda: "pay" in self.rows("callers") and self.verdict() == "well", "the caller")
+        self.assertRegex(self.rows("callers")["pay"], r"^pay\|ok\|checkout pid \d+, \S+\|beta\|1\|0\|0\|[\d.]+ ms$")
+        responder.close()
+        eventually(lambda: not b.call("get", keys=["hearsay/answers"])["values"], "the responder to be gone")
+        self.assertRaises(Refused, caller.call, "ask", b"", topic="pay", one=True)
+        self.soon(lambda: "Services that are called and have no responder: pay" in self.problems(), "the service")
+        self.assertEqual(self.verdict(), "error")
+        self.look("callers")
+        self.browser.open(self.web(b).url, 1280)
+        self.soon(lambda: "call pay, which has no responder" in self.problems(), "the finding of the caller's host")
+        self.assertEqual(self.problems().count("no responder"), 1, "the finding and the row are one problem")
+        self.program(a, "cards", "answer", topics=["pay"])
+        self.soon(lambda: self.verdict() == "well", "the problem to end without a further call")
 
     def test_a_queue_has_a_page_with_its_running_retrying_and_failed_jobs(self):
         a, b = self.network_of("alpha", "beta")

@@ -78,6 +78,10 @@ class Figures(Viewed):
         self.assertGreater(found[f"hearsay_request_duration_seconds_sum{{{label}}}"], 0)
         self.assertEqual(found['hearsay_job_attempts_total{kind="queue",name="mail",outcome="done"}'], 3)
         self.assertEqual(found['hearsay_programs{kind="responder",problem="failing"}'], 1)
+        calls = {series.rsplit('"', 2)[1]: value for series, value in found.items()
+                 if series.startswith(f"hearsay_calls_total{{{label},caller=")}
+        self.assertEqual(calls, {"done": 2, "declined": 0, "failed": 6, "dropped": 0, "absent": 0})
+        self.assertEqual(found[f'hearsay_call_problem{{{label},problem="failing"}}'], 1)
         self.assertNotIn("private", str(found))
         self.assertNotIn("price", str(figures(b)), "each host counts its own, so they can be added")
         self.assertEqual(found["hearsay_draining"], 0)
@@ -97,8 +101,9 @@ class Figures(Viewed):
         a, = self.network_of("alpha")
         for user in range(80):
             self.serve(a, f"user/{user}")
-        done = [value for series, value in figures(a).items() if re.match('hearsay_requests_total.*"done"', series)]
-        self.assertEqual((len(done), sum(done)), (65, 80))
+        for name in ("requests", "calls"):
+            done = [value for series, value in figures(a).items() if re.match(f'hearsay_{name}_total.*"done"', series)]
+            self.assertEqual((len(done), sum(done)), (65, 80))
 
     def test_no_counter_falls_unless_its_own_daemon_restarts(self):
         self.keeps_ports = True
@@ -183,7 +188,8 @@ class Figures(Viewed):
         self.serve(a)
         web = self.web(a)
         used = set(re.findall(r"\bhearsay_\w+", RULES.read_text().split("groups:")[1]))
-        used -= {"hearsay_findings", "hearsay_component_up", "hearsay_component_problems"}  # only while there are some
+        used -= {"hearsay_findings", "hearsay_component_up", "hearsay_component_problems",
+                 "hearsay_call_problem"}  # only while there are some
 
         def missing():
             return used - set(re.findall(r"^(hearsay_\w+)", web.get("/metrics")[1], flags=re.M))
@@ -273,10 +279,14 @@ class Outages(Viewed):
                        {f'hearsay_findings{{code="{code}",severity="notice"}}': "0x3 1x10 0x15"})
         requests = 'hearsay_requests_total{{topic="price",instance="{}",outcome="{}"}}'.format
         for outcome, each_minute, expected in (("failed", 30, (0, 1, 1, 0)), ("dropped", 30, (0, 1, 1, 0)),
-                                               ("failed", 5, (0, 0, 0, 0))):
+                                               ("failed", 5, (0, 0, 0, 0)), ("declined", 300, (0, 0, 0, 0))):
             self.check({firing("RequestsFail"): expected},
                        {requests("a", "done"): "0+100x30",
                         requests("b", outcome): f"0+{each_minute}x12 {12 * each_minute}x18"})
+        for alert, problem in (("ServiceAbsent", "no_responder"), ("CallsFail", "failing")):
+            self.check({firing(alert): (0, 1, 1, 0), firing("(Service|Calls).*"): (0, 1, 1, 0)},
+                       {f'hearsay_call_problem{{topic="price",problem="{problem}",instance="{host}"}}':
+                        "_x4 1x10 stale" for host in "ab"})
         self.check({firing("StillDraining"): (0, 1, 0)}, {"hearsay_draining": "1x150 0x60"}, minutes=(60, 130, 160))
 
     def test_stalled_work_raises_its_own_alert_and_no_other(self):

@@ -3,7 +3,7 @@
 
 import { chips, coded, codedFor, dateColumn, numberColumn } from "./columns.js";
 import { byName, bytes, count, make, milliseconds, plural, someOf, span } from "./format.js";
-import { programs, standsStill, unheard } from "./programs.js";
+import { callers, programs, standsStill, unheard } from "./programs.js";
 
 /** Seconds for which a failed run or job is trouble. After that it is history, which nobody can repair. */
 const kRecent = 3600;
@@ -370,6 +370,6 @@ const files = {
 
 /** @type {Listing<any>[]} */
 export const kListings = [
-  components, offline, members, services, checkers, duties, programs, unheard, queues, causes, holders, groups, topics,
-  kept, runs, files,
+  components, offline, members, services, checkers, duties, programs, callers, unheard, queues, causes, holders, groups,
+  topics, kept, runs, files,
 ];

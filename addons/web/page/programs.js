@@ -1,4 +1,4 @@
-// The programs of all hosts, by what they read, answer or work on.
+// The programs of all hosts, by what they read, answer, call or work on.
 
 import { coded, numberColumn } from "./columns.js";
 import { count, make, milliseconds, someOf, span } from "./format.js";
@@ -15,6 +15,15 @@ const kProblems = {
   behind: ["warning", "Programs that are behind", "program_behind"],
   stuck: ["warning", "Programs that finish nothing while work waits", "stalled_program"],
   absent: ["warning", "Durable subscriptions whose messages expire without a program", "stalled_subscription"],
+};
+
+/**
+ * The same for callers, whose problem is that of the service that they call.
+ * @type {Record<string, [Trouble, string, string]>}
+ */
+const kCallProblems = {
+  no_responder: ["error", "Services that are called and have no responder", "calls_unanswered"],
+  failing: ["error", "Services whose calls fail", "calls_failing"],
 };
 
 /** @type {(program: Program) => string} */
@@ -39,14 +48,20 @@ export function standsStill(state, noun, name, workers) {
 /** @type {Listing<Program>} */
 export const programs = {
   id: "programs", view: "programs", title: "Programs by topic",
-  rows: (state) => state.programs.programs,
+  rows: (state) => state.programs.programs.filter(({ kind }) => kind !== "caller"),
   // The channels of one process can be alike in all but their counts.
   key: (program, index) => [program.label, program.pid, index].join(" "),
-  status({ problem: word, cause, cause_age, ended, name, pid, kind, durable, label, self }) {
-    const why = [ended && word && "ended", cause && `last: ${cause}, ${span(cause_age ?? 0)} ago`]
-      .filter(Boolean).join("; ");
+  status({ problem: word, cause, cause_age, ended, name, pid, kind, durable, label, self, topics, declined }) {
+    const why = [ended && word && "ended", declined && `${count(declined)} declined`,
+                 cause && `last: ${cause}, ${span(cause_age ?? 0)} ago`].filter(Boolean).join("; ");
     if (!word) return ended ? { level: "plain", word: "ended", why } : { level: "well", word: "ok", why };
-    const [level, problem, code] = kProblems[word] ?? ["warning", "Programs with a problem", "program_" + word];
+    const [level, problem, code] = (kind === "caller" ? kCallProblems : kProblems)[word] ??
+      ["warning", "Programs with a problem", "program_" + word];
+    if (kind === "caller") {
+      const subject = topics[0] ?? "other topics";
+      return { level, word: word.replace("_", " "), why, problem, subject,
+               isSaidBy: (finding) => coded(code)(finding) && finding.text.split(/,? /).includes(subject) };
+    }
     const subject = word === "absent" ? `${durable} on ${label}` : `${name || kind} on ${label} (pid ${pid})`;
     return { level, word, why, problem, subject, isSaidBy: (finding) => self && coded(code)(finding) };
   },
@@ -70,6 +85,14 @@ export const programs = {
     : (all.count > all.programs.length
       ? `Only ${all.programs.length} of ${all.count} programs were read, those with a problem first. ` : "") +
       "Counts begin when a program connects. `hearsay clients` on its host has its last error."),
+};
+
+/** @type {Listing<Program>} */
+export const callers = {
+  ...programs, id: "callers", title: "Callers by topic", note: undefined,
+  empty: () => "No program has asked a request lately.",
+  rows: (state) => state.programs.programs.filter(({ kind }) => kind === "caller"),
+  columns: programs.columns.filter(({ name }) => !["Role", "Open", "Lag"].includes(name)),
 };
 
 /** @type {Listing<UnheardHost>} */

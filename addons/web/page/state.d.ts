@@ -37,7 +37,7 @@ interface Queue {
 interface Program {
   label: string; self: boolean; draining: boolean; kind: string; pid: number; user: string; name: string;
   topics: string[]; more_topics: number; queue: string; group: string; durable: string;
-  done: number; failed: number; dropped: number; open: number; lag: number; latency: number | null;
+  done: number; failed: number; declined: number; dropped: number; open: number; lag: number; latency: number | null;
   problem: string; cause: string; cause_age: number | null; ended: boolean;
 }
 

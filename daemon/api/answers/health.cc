@@ -6,6 +6,7 @@
 #include "daemon/node/delivery_findings.h"
 #include "daemon/node/job_findings.h"
 #include "daemon/node/program_findings.h"
+#include "daemon/node/request_findings.h"
 
 namespace hearsay::host {
 
@@ -42,6 +43,9 @@ std::vector<Finding> all_findings(const ApiCall& to, const NodeFacts& facts,
     if (context.use.crowd) findings.push_back(*context.use.crowd);
     for (Finding& finding : find_program_problems(context.use.troubled_programs(to.caller)))
         add(std::move(finding));
+    for (Finding& finding : find_call_problems(context.use.calls(to.caller)))
+        add(std::move(finding));
+    for (Finding& finding : find_unenforced_acls(facts)) add(std::move(finding));
     if (has_draining_tag(context.target.tags())) add(draining_finding());
     if (context.use.memory) findings.push_back(*context.use.memory);
     if (context.use.backup) findings.push_back(*context.use.backup);

@@ -2,8 +2,12 @@
 
 #include <algorithm>
 #include <set>
+#include <sstream>
 
 #include "api/rules.h"
+#include "api/values.h"
+#include "config/text/acl.h"
+#include "config/text/escape.h"
 #include "config/text/hint.h"
 #include "config/validate.h"
 #include "daemon/api/answers/planned_network.h"
@@ -11,7 +15,7 @@
 #include "daemon/api/output/reply.h"
 #include "daemon/messaging/hosts/known_hosts.h"
 #include "daemon/messaging/hosts/members.h"
-#include "daemon/node/findings.h"
+#include "daemon/node/request_findings.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::host {
@@ -126,7 +130,9 @@ std::optional<ApiError> check_acls(const KeepingSnapshot& keeping, const api::Te
         std::string typed;
         for (const std::string& role : roles) typed += " " + role;
         return ApiError{"unmet_acl",
-                        "no admitted host has a role of the new ACL, so none could publish on " +
+                        "no admitted host has a role of the new ACL, so none could " +
+                            std::string(config::answered_pattern_in(rule.pattern) ? "meet the ACL "
+                                                                                  : "publish on ") +
                             rule.pattern + " any more; `hearsay network rules` shows the roles. " +
                             "To replace the ACL anyway: " + config::hint::sudo() +
                             "hearsay network allow '" + rule.pattern + "'" + typed + " --yes"};
@@ -134,6 +140,21 @@ std::optional<ApiError> check_acls(const KeepingSnapshot& keeping, const api::Te
     if (!added.empty() && keeping.rules.size() + added.size() > gossip::kRulesMax)
         return error_of(refusals::kTooManyRules);
     return std::nullopt;
+}
+
+// Whether a host answers requests within the pattern, and no ACL says which hosts may.
+bool is_open_to_any_responder(const NodePort& node, const std::string& pattern) {
+    if (pattern.starts_with("hearsay/")) return false;
+    for (const KeepingSnapshot::Rule& rule : node.keeping().rules)
+        if (const auto answered = config::answered_pattern_in(rule.pattern);
+            answered && globs_overlap(*answered, pattern))
+            return false;
+    for (const gossip::Value* const value : node.values()) {
+        std::istringstream lines(value->key == api::kRespondersKey ? value->text : "");
+        for (std::string line; std::getline(lines, line) && !line.empty();)
+            if (globs_overlap(line, pattern)) return true;
+    }
+    return false;
 }
 
 // A call that names hosts as the keeper knows them.
@@ -189,6 +210,7 @@ private:
     }
     // The orders are of one kind, and there is at least one.
     void decide(const std::vector<gossip::Order>& orders);
+    void warn_of_responders(const std::string& subject);
     void accept_unseen(const AcceptRequest& keys);
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
@@ -252,7 +274,22 @@ void Answer::decide(const std::vector<gossip::Order>& orders) {
     if (!error && may_bar)
         for (std::string& warning : context.use.warn_of_decision(is_ban ? subject_ : std::nullopt))
             warnings_.push_back(std::move(warning));
+    if (const auto* const acl = std::get_if<gossip::LimitTopics>(&order);
+        !error && acl != nullptr && !acl->roles.empty())
+        warn_of_responders(acl->pattern);
     done(error);
+}
+
+void Answer::warn_of_responders(const std::string& subject) {
+    if (config::answered_pattern_in(subject)) {
+        for (Finding& finding : find_unenforced_acls(target_.facts()))
+            warnings_.push_back(std::move(finding.text));
+    } else if (is_open_to_any_responder(target_, subject)) {
+        warnings_.push_back("any host may still answer the requests on " + subject +
+                            ". To restrict that: " + config::hint::sudo() +
+                            "hearsay network allow --answer " + config::shell_word(subject) +
+                            " ROLE");
+    }
 }
 
 void Answer::rules(const RulesRequest& keys) {

@@ -114,6 +114,7 @@ void answer_status(const ApiCall& to) {
         status.waiting.reason = "large";
     status.components = listed_components(components);
     status.work = context.use.work(to.caller);
+    status.calls = context.use.calls(to.caller);
     status.drain = context.use.drain(to.caller);
     status.is_stopping = context.use.is_stopping;
     status.health = health_of(all_findings(to, facts, components, status.queues));

@@ -34,6 +34,7 @@ struct ApiUse {
     // Each as far as that caller may see it.
     std::function<std::vector<api::Client>(const Caller&)> troubled_programs{};
     std::function<std::vector<api::WorkTotals>(const Caller&)> work{};
+    std::function<std::vector<api::CalledService>(const Caller&)> calls{};
     std::function<std::optional<api::Drain>(const Caller&)> drain{};
 };
 

@@ -20,8 +20,10 @@ struct ClientSurveys::Survey final : Asker {
         if (answer.status == "ok" && api::read_fields(text_of(answer.payload), told).empty()) {
             host.status = "ok";
             host.clients = std::move(told.clients);
+            host.callers = std::move(told.callers);
             host.omitted = told.omitted;
             for (api::Client& client : host.clients) client.error.clear();
+            for (api::Client& client : host.callers) client.error.clear();
         } else if (answer.status != "silent") {
             host.status = answer.status == "gone" ? "offline" : "error";
         }

@@ -2,6 +2,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "crypto/ids.h"
 
@@ -16,9 +17,10 @@ public:
     // Precondition: first > 0.
     explicit PeerNumbers(std::size_t first) : first_(first) {}
 
-    // Appends the `peer` event to `out`, unless the program has had it with these names.
+    // Appends the `peer` event to `out`, unless the program has had it with these names and roles.
     std::size_t introduce(const crypto::NodeId& host, const std::string& name,
-                          const std::string& label, std::string& out);
+                          const std::string& label, const std::vector<std::string>& roles,
+                          std::string& out);
     // What introduce() has written may not have reached the program.
     void repeat(const crypto::NodeId& host) { peers_.at(host).is_known = false; }
 
@@ -27,6 +29,7 @@ private:
         std::size_t number = 0;
         std::string name = {};
         std::string label = {};
+        std::vector<std::string> roles = {};
         bool is_known = false;
     };
 

@@ -45,17 +45,18 @@ bool narrow_topics(api::Client& client, std::string_view wanted) {
     return is_wanted;
 }
 
-void cut_to_limits(api::HostClients& host) {
-    std::ranges::stable_sort(host.clients, {}, [](const api::Client& one) {
+// Returns how many it has left out, and takes the size of the others from `room`.
+std::size_t cut_to_limits(std::vector<api::Client>& clients, std::size_t count_max,
+                          std::size_t& room) {
+    std::ranges::stable_sort(clients, {}, [](const api::Client& one) {
         return std::tuple(one.problem.empty(), one.cause.empty());
     });
     std::size_t count = 0;
-    for (std::size_t bytes = 0;
-         count < std::min(host.clients.size(), ProgramTable::kListedMax) &&
-         (bytes += size_in_json(host.clients[count])) < ProgramTable::kListedBytesMax;)
-        ++count;
-    host.omitted = host.clients.size() - count;
-    host.clients.resize(count);
+    while (count < std::min(clients.size(), count_max) && size_in_json(clients[count]) < room)
+        room -= size_in_json(clients[count++]);
+    const std::size_t omitted = clients.size() - count;
+    clients.resize(count);
+    return omitted;
 }
 
 api::Client listing_of(const AbsentReader& reader) {
@@ -103,7 +104,57 @@ void ProgramTable::keep_house() {
     std::erase_if(ended_, [&](const Ended& one) {
         return one.record.troubled_at() + kTroubleShownFor < now;
     });
+    std::erase_if(ended_callers_, [&](const auto& one) {
+        return one.second.record.used_at() + kTroubleShownFor < now;
+    });
     ledger_.forget_idle(now);
+    calls_.keep_house(now);
+}
+
+void ProgramTable::keep_calls(const SocketProgram& program) {
+    for (const auto& [service, record] : program.call_records()) {
+        const CallerKey key{program.user(), program.output().caller().program_name, service, 0};
+        if (ended_callers_.size() >= kEndedCallersMax && !ended_callers_.contains(key))
+            ended_callers_.erase(std::ranges::min_element(
+                ended_callers_, {}, [](const auto& one) { return one.second.record.used_at(); }));
+        EndedCaller& ended = ended_callers_[key];
+        ended.pid = program.process();
+        ended.record.append(record);
+    }
+}
+
+// A caller has the problem of its service, if its own calls have met that.
+std::vector<api::Client> ProgramTable::list_callers(
+    std::string_view topic, const std::function<std::string(uid_t)>& user_of) {
+    const Instant now = now_().monotonic;
+    std::map<CallerKey, WorkRecord> records;
+    for (const auto& [key, ended] : ended_callers_)
+        records[{std::get<0>(key), std::get<1>(key), std::get<2>(key), ended.pid}] = ended.record;
+    std::set<pid_t> connected;
+    for_each_([&](SubscriberConnection& client) {
+        const SocketProgram& program = client.program();
+        connected.insert(program.process());
+        for (const auto& [service, record] : program.call_records())
+            records[{program.user(), client.output().caller().program_name, service,
+                     program.process()}]
+                .append(record);
+    });
+    const std::vector<api::CalledService> services = calls_.list(now);
+    std::vector<api::Client> callers;
+    for (const auto& [key, record] : records) {
+        const auto& [user, name, service, pid] = key;
+        api::Client listed{ClientKind::caller, static_cast<std::uint64_t>(pid), user_of(user),
+                           name};
+        if (!service.empty()) listed.topics = {service};
+        if (!narrow_topics(listed, topic)) continue;
+        listed.has_ended = !connected.contains(pid);
+        record.describe(listed, now);
+        const auto called = std::ranges::find(services, service, &api::CalledService::topic);
+        if (called != services.end() && record.troubled_at() + kTroubleShownFor > now)
+            listed.problem = called->problem;
+        callers.push_back(std::move(listed));
+    }
+    return callers;
 }
 
 // Who has given up its patterns is listed by that of its last failure or loss. `user` stays empty.
@@ -179,6 +230,7 @@ std::uint64_t ProgramTable::count_held_up(const SocketProgram& program, ClientKi
 void ProgramTable::note_end(SubscriberConnection& client) {
     const Instant now = now_().monotonic;
     look_at(client, now);
+    keep_calls(client.program());
     for (const ClientKind kind : kClientKinds) {
         const WorkRecord* const record = client.program().find_record(kind);
         if (record == nullptr || record->troubled_at() + kEndedCountsFor < now) continue;
@@ -267,7 +319,10 @@ api::HostClients ProgramTable::list(const Query& query) {
         listed.user = user_of(reader.user);
         add(std::move(listed), nullptr);
     }
-    cut_to_limits(host);
+    if (!query.only_problems) host.callers = list_callers(query.topic, user_of);
+    std::size_t room = kListedBytesMax;
+    host.omitted = cut_to_limits(host.callers, kCallersListedMax, room);
+    host.omitted += cut_to_limits(host.clients, kListedMax, room);
     return host;
 }
 
@@ -288,8 +343,20 @@ std::vector<api::WorkTotals> ProgramTable::totals(const Caller& caller) const {
     return listed;
 }
 
+std::vector<api::CalledService> ProgramTable::called_services(const Caller& caller) {
+    std::vector<api::CalledService> listed = calls_.list(now_().monotonic);
+    if (caller.is_restricted())
+        std::erase_if(listed, [&](const api::CalledService& one) {
+            return one.topic.empty() || !covers_topic(caller, one.topic);
+        });
+    return listed;
+}
+
 void hide_from(const Caller& caller, api::HostClients& host) {
     if (!caller.is_restricted()) return;
+    std::erase_if(host.callers, [&](const api::Client& one) {
+        return one.topics.empty() || !covers_topic(caller, one.topics.front());
+    });
     for (api::Client& client : host.clients) {
         std::erase_if(client.topics,
                       [&](const std::string& one) { return !covers_topic(caller, one); });

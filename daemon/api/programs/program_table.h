@@ -11,14 +11,16 @@ namespace hearsay::host {
 // Commands, findings and metrics all read this.
 //
 // It is put together when somebody asks, from the counts that each SocketProgram keeps. All that it
-// stores itself is the programs that have ended in trouble, at most kEndedMax.
+// stores itself is the programs that have ended in trouble, and the callers that have ended.
 class ProgramTable {
 public:
     // With the longest patterns that would not fit one answer, so the bytes are bounded too.
     static constexpr std::size_t kListedMax = 2000;
+    static constexpr std::size_t kCallersListedMax = 500;
     static constexpr std::size_t kListedBytesMax = std::size_t{900} << 10;
     static constexpr std::size_t kTopicsListed = 16;
-    static constexpr std::size_t kEndedMax = 32;  // the oldest makes room
+    static constexpr std::size_t kEndedMax = 32;          // the oldest makes room
+    static constexpr std::size_t kEndedCallersMax = 256;  // likewise
     static constexpr Duration kTroubleShownFor = RecentOutcomes::kCountFor;
     static constexpr Duration kEndedCountsFor = RecentOutcomes::kEndedCountFor;
     // The usual lifetime of a message.
@@ -35,6 +37,7 @@ public:
         : messaging_(messaging), now_(now), audit_(audit), for_each_(std::move(for_each)) {}
 
     WorkLedger& ledger() { return ledger_; }
+    CallLedger& calls() { return calls_; }
     // Precondition: daemon/messaging has let go of it.
     void note_end(SubscriberConnection& client);
     // To be called every few seconds. It dates what subscribers lose, which costs them no clock.
@@ -45,11 +48,12 @@ public:
         bool only_problems = false;
         const Caller* reader_of_errors = nullptr;  // null: they are left out
     };
-    // Fills in `clients` and `omitted`.
+    // Fills in `clients`, `omitted` and, unless only problems are wanted, `callers`.
     api::HostClients list(const Query& query);
     // What `status` may show to this caller.
     std::vector<api::Client> problems(const Caller& caller);
     std::vector<api::WorkTotals> totals(const Caller& caller) const;
+    std::vector<api::CalledService> called_services(const Caller& caller);
 
 private:
     struct Ended {
@@ -57,6 +61,17 @@ private:
         WorkRecord record;
     };
 
+    // The user, the program's name, the service and the process. Callers that have ended are added
+    // up without the last, as a script may start a process for each call.
+    using CallerKey = std::tuple<uid_t, std::string, std::string, pid_t>;
+    struct EndedCaller {
+        pid_t pid = 0;  // the last one
+        WorkRecord record;
+    };
+
+    void keep_calls(const SocketProgram& program);
+    std::vector<api::Client> list_callers(std::string_view topic,
+                                          const std::function<std::string(uid_t)>& user_of);
     static void look_at(SubscriberConnection& client, Instant now);
     // Without its counts. nullopt: it has no such role.
     std::optional<api::Client> identify(SubscriberConnection& client, api::ClientKind kind) const;
@@ -76,7 +91,9 @@ private:
     AuditTrail& audit_;  // knows the names of users
     std::function<void(const Visit&)> for_each_;
     WorkLedger ledger_;
+    CallLedger calls_{std::bind_front(&Questions::has_responder, &messaging_.questions())};
     std::deque<Ended> ended_;
+    std::map<CallerKey, EndedCaller> ended_callers_;
 };
 
 // Leaves what the caller's allow lists cover.

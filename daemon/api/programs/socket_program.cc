@@ -1,5 +1,6 @@
 #include "daemon/api/programs/socket_program.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "api/names.h"
@@ -93,10 +94,12 @@ void SocketProgram::add_job(const gossip::Delivery& delivery, const GroupName& g
 
 bool SocketProgram::hand_question(const IncomingQuestion& question, Instant now) {
     std::string& line = lines_.begin_line();
-    const std::size_t peer =
-        has_short_lines_
-            ? askers_.introduce(question.asker, question.asker_name, question.asker_label, line)
-            : 0;
+    const api::Texts none;
+    const api::Texts& roles = question.asker_roles ? *question.asker_roles : none;
+    const std::size_t peer = has_short_lines_
+                                 ? askers_.introduce(question.asker, question.asker_name,
+                                                     question.asker_label, roles, line)
+                                 : 0;
     append_message_id(line += R"({"event":"question","question":")", question.id);
     append_json_string(line += R"(","topic":)", question.topic);
     if (has_short_lines_) {
@@ -105,6 +108,9 @@ bool SocketProgram::hand_question(const IncomingQuestion& question, Instant now)
         append_json_string(line += R"(,"publisher":)", crypto::to_text(question.asker));
         append_json_string(line += R"(,"name":)", question.asker_name);
         append_json_string(line += R"(,"label":)", question.asker_label);
+        for (const std::string& role : roles)
+            append_json_string(line += &role == roles.data() ? R"(,"roles":[)" : ",", role);
+        if (!roles.empty()) line += ']';
     }
     append_time(line += R"(,"created":)", question.created);
     append_seconds(line += R"(,"timeout":)", question.until - now);
@@ -133,7 +139,7 @@ bool SocketProgram::hand_short_answer(std::string_view id, const HostAnswer& ans
                                       const std::vector<std::string>& warnings) {
     const MeantHost& host = answer.host;
     std::string& line = lines_.begin_line();
-    const std::size_t peer = responders_.introduce(host.id, host.name, host.label, line);
+    const std::size_t peer = responders_.introduce(host.id, host.name, host.label, {}, line);
     ApiReply reply(line, id, true);
     write_warnings(reply.json(), warnings);
     append_json_string(line += R"(,"status":)", answer.status);
@@ -170,6 +176,33 @@ void SocketProgram::note_work(const WorkEnd& end) {
     const bool is_request = end.kind == WorkEnd::Kind::request;
     record(is_request ? api::ClientKind::responder : api::ClientKind::worker).note(end);
     ledger_.note(end);
+}
+
+// A user is a number until a directory server has named it.
+const std::string& SocketProgram::user_name(Instant now) {
+    if (now < user_name_until_) return user_name_;
+    user_name_ = output_.caller().user();
+    const bool is_number = user_name_ == std::to_string(user());
+    user_name_until_ = is_number ? now + std::chrono::seconds(1) : Instant::max();
+    return user_name_;
+}
+
+// The ledger's services change over time, so a connection needs a bound of its own.
+WorkRecord& SocketProgram::call_record(const std::string& service) {
+    if (call_records_.size() > CallLedger::kServicesMax && !call_records_.contains(service))
+        call_records_.erase(std::ranges::min_element(
+            call_records_, {}, [](const auto& one) { return one.second.used_at(); }));
+    return call_records_[service];
+}
+
+void SocketProgram::note_call(const WorkEnd& end) {
+    const std::string& name = output_.caller().program_name;
+    call_record(calls_.note(name.empty() ? user_name(end.at) : name, end)).note(end);
+}
+
+void SocketProgram::note_no_responder(std::string_view topic, const SelectionWords& words,
+                                      Instant now) {
+    call_record(calls_.note_no_responder(topic, words, now)).note_absence(now);
 }
 
 const WorkRecord* SocketProgram::find_record(api::ClientKind kind) const {

@@ -2,6 +2,7 @@
 
 #include "api/clients.h"
 #include "daemon/api/output/answer_spool.h"
+#include "daemon/api/programs/call_ledger.h"
 #include "daemon/api/programs/peer_numbers.h"
 #include "daemon/api/programs/work_record.h"
 #include "daemon/api/runs/sealed_orders.h"
@@ -45,10 +46,13 @@ public:
     };
 
     SocketProgram(MessageLines& lines, Output& output, const AnswerSpool::Disk& disk,
-                  WorkLedger& ledger)
-        : lines_(lines), output_(output), spool_(output, disk), ledger_(ledger) {}
+                  WorkLedger& ledger, CallLedger& calls)
+        : lines_(lines), output_(output), spool_(output, disk), ledger_(ledger), calls_(calls) {}
 
     uid_t user() const override { return output_.caller().peer().uid; }
+    pid_t process() const override { return output_.caller().peer().pid; }
+    // Caller::user(), which reads a file, remembered.
+    const std::string& user_name(Instant now);
     bool may(ApiRight right, std::string_view topic) const override {
         return output_.caller().may(right, topic);
     }
@@ -88,6 +92,9 @@ public:
     void cancel_question(const gossip::MessageId& id) override;
     void end_question(const gossip::MessageId& id, const QuestionSummary& summary) override;
     void note_work(const WorkEnd& end) override;
+    void note_call(const WorkEnd& end) override;
+    void note_no_responder(std::string_view topic, const SelectionWords& words,
+                           Instant now) override;
 
     // docs/reference/API.md#short-lines.
     void use_short_lines() { has_short_lines_ = true; }
@@ -100,11 +107,14 @@ public:
     WorkRecord& record(api::ClientKind kind) { return records_[kind]; }
     // Null: it has nothing to record in that role.
     const WorkRecord* find_record(api::ClientKind kind) const;
+    // By CalledService::topic.
+    const auto& call_records() const { return call_records_; }
     Output& output() const { return output_; }
     AnswerSpool& spool() { return spool_; }
     const AnswerSpool& spool() const { return spool_; }
 
 private:
+    WorkRecord& call_record(const std::string& service);
     void count_message() {
         ++reading_.messages;
         if (reading_.behind_since && queued() == 0 && !is_lagging()) reading_.behind_since.reset();
@@ -116,9 +126,13 @@ private:
     Output& output_;
     AnswerSpool spool_;
     WorkLedger& ledger_;
+    CallLedger& calls_;
+    std::map<std::string, WorkRecord, std::less<>> call_records_;
+    std::string user_name_;
+    Instant user_name_until_ = Instant::min();
     Reading reading_;
     std::map<api::ClientKind, WorkRecord> records_;  // most channels have none
-    ApiMessage job_;  // reused
+    ApiMessage job_;                                 // reused
     std::uint32_t last_attempt_ = 0;
     bool has_short_lines_ = false;
     // Apart, because a question can overtake the answers that wait in the spool.

@@ -18,6 +18,8 @@ public:
     void note(const WorkEnd& end);
     // Of a subscriber. `cause` is a literal.
     void note_dropped(std::uint64_t count, std::string_view cause, Instant now);
+    // Of a caller, whose call may go on waiting.
+    void note_absence(Instant now);
     void set_error(std::string_view text, std::string_view topic);
     // Continues this record with that of a later program.
     void append(const WorkRecord& later);
@@ -25,6 +27,7 @@ public:
     // "failing" or "dropping", if it has failed or lost anything since then; else empty.
     std::string_view problem(Instant since) const;
     Instant troubled_at() const { return std::max(recent_.failed_at(), dropped_at_); }
+    Instant used_at() const { return std::max(ended_at_, troubled_at()); }
     std::optional<Duration> latency() const { return latency_; }
     // Its counts, latency, cause and error.
     void describe(api::Client& listed, Instant now) const;
@@ -35,17 +38,21 @@ public:
 
 private:
     std::uint64_t done_ = 0;
+    std::uint64_t declined_ = 0;
     std::uint64_t failed_ = 0;
     std::uint64_t dropped_ = 0;
     RecentOutcomes recent_;
     std::optional<Duration> latency_;
     Instant dropped_at_ = Instant::min();
+    Instant ended_at_ = Instant::min();  // of its last task
     std::string_view cause_;
     WorkEnd::Kind kind_{};
     std::string subject_;
     std::string topic_;
     std::string error_;
 };
+
+void add_to_totals(api::WorkTotals& totals, const WorkEnd& end);
 
 // The sums over all programs, for monitoring. They outlast the programs, so they only rise.
 class WorkLedger {

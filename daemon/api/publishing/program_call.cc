@@ -18,6 +18,7 @@ std::optional<Refusal> ProgramCall::send(const MeantHost& host, Duration patienc
     gossip::Letter& letter = options.letter.emplace();
     letter.kind = gossip::Letter::Kind::question;
     letter.headers = asked_.headers;
+    letter.user = asked_.user;
     letter.is_for_one = true;
     letter.is_again = is_again;
     letter.patience_ms = static_cast<std::uint32_t>(patience / std::chrono::milliseconds(1));

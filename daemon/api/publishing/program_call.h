@@ -16,6 +16,7 @@ public:
         Bytes payload;
         bool is_sealed = false;
         std::uint8_t program = 0;
+        std::string user;
     };
 
     ProgramCall(NodeMessages& node, SocketProgram& client, Asked&& asked);

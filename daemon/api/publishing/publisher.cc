@@ -60,8 +60,7 @@ void write_many(ApiReply& reply, const ApiPublish& publish, MessageIdWriter& ids
 
 }  // namespace
 
-Publisher::Publisher(Publishing& shared, ApiReader& reader, Caller& caller,
-                     SocketProgram& client)
+Publisher::Publisher(Publishing& shared, ApiReader& reader, Caller& caller, SocketProgram& client)
     : shared_(shared),
       node_(shared.uses().node),
       questions_(shared.uses().questions),
@@ -353,6 +352,7 @@ void Publisher::ask_one() {
     OneReplyQuestions::Request& request = *publish.for_one;
     request.timeout = *publish.timeout;
     request.size = payload.size();
+    request.first_used = first_used_;
     request.needs_end = client_.has_short_lines();
     if (request.needs_end) request.tag = number_in(publish.id);
     --publish.unread;
@@ -360,7 +360,8 @@ void Publisher::ask_one() {
         node_, client_,
         ProgramCall::Asked{std::move(publish.id), std::move(publish.topic),
                            std::move(publish.letter->headers),
-                           Bytes(payload.begin(), payload.end()), request.is_sealed, program_});
+                           Bytes(payload.begin(), payload.end()), request.is_sealed, program_,
+                           std::move(publish.letter->user)});
     questions_.for_one().ask(std::move(request), std::move(call));
 }
 
@@ -498,7 +499,10 @@ std::string Publisher::reply_to(const ApiPublish& publish, const std::string& di
 std::optional<ApiError> Publisher::begin_answer(const ReplyRequest& request) {
     const auto id = message_id_from(request.question);
     std::optional<OutgoingAnswer>& answer = publish_->answer;
-    if (id) answer = questions_.answering().take(*id, client_, request.failed, now_().monotonic);
+    const Bytes& headers = static_cast<const ApiRequest&>(request).headers;
+    if (id)
+        answer =
+            questions_.answering().take(*id, client_, request.failed, now_().monotonic, headers);
     if (!answer)
         return ApiError{"no_such_question",
                         "it was already answered, has timed out, or was cancelled"};
@@ -522,12 +526,17 @@ std::optional<ApiError> Publisher::begin_letter(const SendRequest& request) {
     if (api::is_service_topic(publish_->topic) ||
         (gossip::is_kept(publish_->lifetime) && caller_.is_restricted()))
         letter.user = caller_.user();
+    else if (letter.kind == Kind::question)
+        letter.user = client_.user_name(publish_->began);
     return request.one ? begin_for_one(request) : address(request);
 }
 
 std::optional<ApiError> Publisher::begin_question(const AskRequest& request) {
     publish_->ends_with_connection = request.while_connected;
+    if (request.wait_for_responder && !request.send.one)
+        return ApiError{"bad_request", R"("wait_for_responder" needs "one")"};
     if (auto error = begin_letter(request.send)) return error;
+    if (publish_->for_one) publish_->for_one->waits_for_responder = request.wait_for_responder;
     gossip::Letter& letter = *publish_->letter;
     const Duration timeout = request.timeout.value_or(kTimeoutDefault);
     if (timeout < kTimeoutMin || timeout > kTimeoutMax)
@@ -545,13 +554,33 @@ std::optional<ApiError> Publisher::begin_question(const AskRequest& request) {
     return std::nullopt;
 }
 
+// Under an ACL on answering, a request names each selected host that meets it. So no other host is
+// waited for or hands it to a program, and a request for a few hosts is not flooded.
 std::optional<ApiError> Publisher::address(const SendRequest& request) {
+    ApiPublish& publish = *publish_;
+    const bool is_sealed = request.op().is_sealed ||
+                           (request.hosts.to && shared_.uses().sealed.must_seal(publish.topic));
+    if (auto error = address(selection_words(request.hosts), is_sealed)) return error;
+    RequestAccess& access = questions_.access();
+    if (publish.kind != Kind::question || !access.is_restricted(publish.topic)) return std::nullopt;
+    SelectionWords allowed;
+    for (const MeantHost& host : std::exchange(publish.meant, {}))
+        if (access.may_answer(host.id, publish.topic))
+            allowed.to.push_back(crypto::to_text(host.id));
+    if (allowed.to.empty())
+        return ApiError{"no_role", "an ACL lets none of the selected hosts answer " +
+                                       publish.topic + ": see `hearsay network rules`"};
+    publish.recipients.clear();
+    publish.letter->to.clear();
+    publish.letter->more_hosts.clear();
+    return address(allowed, is_sealed);
+}
+
+std::optional<ApiError> Publisher::address(const SelectionWords& words, bool is_sealed) {
     ApiPublish& publish = *publish_;
     if (publish.kind == Kind::message && gossip::is_kept(publish_->lifetime))
         publish.kept.emplace();
-    const SelectionWords words = selection_words(request.hosts);
-    if (request.op().is_sealed ||
-        (request.hosts.to && shared_.uses().sealed.must_seal(publish.topic))) {
+    if (is_sealed) {
         if (!node_.status().network) return error_of(refusals::kNoNetwork);
         if (auto error = find_recipients(KnownHosts(node_), words, publish.meant, publish.warnings))
             return error;

@@ -33,6 +33,7 @@ struct AskRequest : TypedRequest {
     SendRequest send{*this};
     Time timeout = time("timeout");
     bool while_connected = flag("while_connected");
+    bool wait_for_responder = flag("wait_for_responder");
 };
 struct ReplyRequest : TypedRequest {
     std::string_view question = needed_view("question");
@@ -50,12 +51,12 @@ struct ApiPublish {
     std::optional<Duration> lifetime;
     std::string topic;
     gossip::Letter::Kind kind = gossip::Letter::Kind::message;
-    std::optional<gossip::Letter> letter;    // to some hosts, a question or an answer
-    Bytes headers;                           // encoded; unless they are in the letter
-    std::optional<Duration> timeout;         // of a question
-    bool ends_with_connection = false;       // likewise
-    bool is_direct = false;                  // likewise, once it is accepted
-    std::vector<crypto::NodeId> named;       // likewise: PublishOptions::recipients
+    std::optional<gossip::Letter> letter;  // to some hosts, a question or an answer
+    Bytes headers;                         // encoded; unless they are in the letter
+    std::optional<Duration> timeout;       // of a question
+    bool ends_with_connection = false;     // likewise
+    bool is_direct = false;                // likewise, once it is accepted
+    std::vector<crypto::NodeId> named;     // likewise: PublishOptions::recipients
     std::optional<OutgoingAnswer> answer;
     bool is_plain_error = false;             // that answer says, unsealed, why it has failed
     std::vector<MeantHost> meant;            // of a message to some hosts and of a question
@@ -124,6 +125,7 @@ private:
     std::optional<ApiError> begin_question(const AskRequest& request);
     std::optional<ApiError> begin_answer(const ReplyRequest& request);
     std::optional<ApiError> address(const SendRequest& request);
+    std::optional<ApiError> address(const SelectionWords& words, bool is_sealed);
     std::optional<ApiError> begin_for_one(const SendRequest& request);
     void ask_one();
     void set_headers(const Bytes& headers);
@@ -151,6 +153,7 @@ private:
     SocketProgram& client_;
     Output& output_;
     std::uint8_t program_;
+    Instant first_used_ = now_().monotonic;
     std::shared_ptr<ApiPublish> publish_;  // whose payloads are being read
     MessageIdWriter ids_;
     MemoryCharge unaccepted_charge_{output_.memory().transient()};

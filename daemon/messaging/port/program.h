@@ -10,6 +10,8 @@
 
 namespace hearsay::host {
 
+struct SelectionWords;
+
 // A listed host that somebody speaks to.
 struct MeantHost {
     crypto::NodeId id;
@@ -42,6 +44,8 @@ struct IncomingQuestion {
     bool is_direct = false;
     bool is_signed = true;
     bool may_have_run = false;  // here, also before a restart of the daemon
+    bool is_local = false;      // a program of this host has asked it
+    std::shared_ptr<const std::vector<std::string>> asker_roles = {};  // null: none
 };
 
 // What has become of a request at one host, as the program that asked is told.
@@ -94,6 +98,10 @@ public:
     // False: there is no room.
     virtual bool hand_answer(const HostAnswer& answer) = 0;
     virtual void end_question(const gossip::MessageId& id, const QuestionSummary& summary) = 0;
+    // These two are for the table of programs. A call that waits finds no responder many times.
+    virtual void note_call(const WorkEnd& /*end*/) {}
+    virtual void note_no_responder(std::string_view /*topic*/, const SelectionWords& /*words*/,
+                                   Instant /*now*/) {}
 
 protected:
     ~Asker() = default;
@@ -108,6 +116,7 @@ public:
     static constexpr std::size_t kQueuedMax = std::size_t{256} << 10;
 
     virtual uid_t user() const = 0;
+    virtual pid_t process() const { return 0; }
     virtual bool may(ApiRight right, std::string_view topic) const = 0;
     bool may_ask(std::string_view topic) const final { return may(ApiRight::ask, topic); }
     // Whether it is hearsay's own service for this topic.

@@ -9,11 +9,13 @@
 
 namespace hearsay::host {
 
-// How a request, or an attempt at a job, has ended for the program that it was meant for.
+// How a request, or an attempt at a job, has ended for the program that it was meant for. A `call`
+// is a request as the program that has asked it sees it.
 struct WorkEnd {
-    enum class Kind : std::uint8_t { request, queue, group };
-    // With `overload` the program never got it.
-    enum class Outcome : std::uint8_t { done, error, timeout, crash, overload };
+    enum class Kind : std::uint8_t { request, queue, group, call };
+    // The best comes first. `declined` is an error whose status code blames the caller. With
+    // `overload` no program got the work, and an `absent` call has found no responder.
+    enum class Outcome : std::uint8_t { done, declined, error, timeout, crash, overload, absent };
 
     Kind kind{};
     std::string_view subject;  // the responder's pattern, or the name of the queue or group
@@ -22,6 +24,8 @@ struct WorkEnd {
     Duration took{};
     std::string_view topic{};
     std::string_view error{};  // never that of a sealed job
+
+    bool has_failed() const { return outcome > Outcome::declined; }
 };
 
 // The requests or jobs that a program has yet to finish.

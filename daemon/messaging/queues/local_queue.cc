@@ -549,14 +549,14 @@ void LocalQueue::give_up_seat(Now now) {
     ++services_.left;
 }
 
-void LocalQueue::leave() {
+void LocalQueue::leave(Duration spent) {
     if (seat_) seat_->member.leave(true, services_.now());
     save_changes();
     arbitration_.look_for_undecided();
     has_stopped_ = true;
     commands_.group = nullptr;
     stamps_.wake_all();
-    handover_.stop(services_.now().monotonic);
+    handover_.stop(services_.now().monotonic - spent);
 }
 
 void LocalQueue::flush() {

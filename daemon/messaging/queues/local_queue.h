@@ -115,7 +115,7 @@ public:
     std::uint64_t count_to_hand_over() const;
 
     // The daemon stops.
-    void leave();
+    void leave(Duration spent);
     bool is_handing_over() const { return has_stopped_ && !handover_.is_over(); }
     // Whether no other holder is known to go on, or to know more.
     bool is_last_holder() const {

@@ -397,11 +397,11 @@ std::optional<Instant> DurableQueues::next_deadline() const {
     return earliest(alarm_.at, refresh_at_);
 }
 
-void DurableQueues::leave() {
+void DurableQueues::leave(Duration spent) {
     if (std::exchange(has_stopped_, true)) return;
     is_stale_ = true;
     is_unsaved_ |= !entries_.empty();
-    for (Entry* const entry : living_) entry->queue->leave();
+    for (Entry* const entry : living_) entry->queue->leave(spent);
 }
 
 bool DurableQueues::has_handed_over() const {

@@ -119,7 +119,7 @@ public:
     void serve();
     std::optional<Instant> next_deadline() const;
     // The daemon stops. Precondition: the node has not been told yet.
-    void leave();
+    void leave(Duration spent);
     // After that: whether the node may go. It becomes true within Handover::kStopWaitMax.
     bool has_handed_over() const;
     // The daemon ends now. What the databases lack is given to the disk.

@@ -100,8 +100,16 @@ void Answering::remove(const Program& program, Instant now) {
 }
 
 void Answering::leave(Instant now) {
-    is_leaving_ = true;
+    last_before_leaving_ = last_number_;
     dispatch_waiting(now);
+}
+
+bool Answering::has_unfinished() const {
+    return std::ranges::any_of(held_, [&](const auto& entry) {
+        const Held& held = entry.second;
+        return !held.is_over && !api::is_service_topic(held.question.topic) &&
+               (held.question.is_for_one || held.number <= last_before_leaving_);
+    });
 }
 
 // ---- from a question to a program ---------------------------------------------------------------
@@ -123,6 +131,7 @@ Answering::Takers Answering::listeners_for(const Question& question) const {
     const std::string& topic = question.topic;
     const bool is_internal = api::is_service_topic(topic);
     Takers listeners;
+    if (may_answer && !may_answer(topic)) return listeners;
     for (const auto& [number, one] : responders_)
         if ((is_internal ? one.topics.names(topic) : one.topics.match(topic)) &&
             one.program->may(ApiRight::answer, topic))
@@ -156,7 +165,9 @@ void Answering::dispatch(Held& held, Instant now) {
     }
     if (takers.empty()) return turn_down(held, OutgoingAnswer::kEnded);
     if (question.is_for_one) last_for_one_ = std::max(last_for_one_, held.came);
-    if (is_leaving_ && question.is_for_one) return turn_down(held, "its daemon is stopping");
+    if (last_before_leaving_ && question.is_for_one &&
+        (!question.is_local || held.number <= *last_before_leaving_))
+        return turn_down(held, "its daemon is stopping");
     std::erase_if(takers, [&](Number number) {
         return question.is_sealed &&
                responders_.at(number).program->access_to(ApiRight::answer, question.topic, true) !=
@@ -271,7 +282,7 @@ void Answering::fill(Number responder, Instant now) {
             (is_stale(held) && !is_stale(held_.at(oldest->questions.rbegin()->second)))) {
             count_end(held, held.takers, WorkEnd::Outcome::overload, now);
             question.until <= now ? erase(held) : turn_down(held, OutgoingAnswer::kBusy);
-        } else if (!is_still_allowed(question) ||
+        } else if (!is_still_allowed(question) || (may_answer && !may_answer(question.topic)) ||
                    taker.program->access_to(ApiRight::answer, question.topic, question.is_sealed) !=
                        LocalAccessVerdict::allowed) {
             release(held);  // the rights have changed while it waited
@@ -294,29 +305,32 @@ void Answering::dispatch_waiting(Instant now) {
 // ---- the end of a question ----------------------------------------------------------------------
 
 std::optional<OutgoingAnswer> Answering::take(const gossip::MessageId& id, const Program& program,
-                                              bool has_failed, Instant now) {
+                                              bool has_failed, Instant now, ByteView headers) {
     const auto found = held_.find(id);
     if (found == held_.end() || found->second.responder == 0) return std::nullopt;
     Held& held = found->second;
     const Number number = held.responder;
     Responder& responder = responders_.at(number);
     if (responder.program != &program) return std::nullopt;
+    const bool is_broken = has_failed && !is_callers_mistake(headers);
     // The program or the asker may notice the deadline just before this host does.
-    if ((held.is_over || has_failed) && !held.is_late &&
+    if ((held.is_over || is_broken) && !held.is_late &&
         held.question.until - now < refusal_lead(held.timeout())) {
         responder.overload.note_miss(held.wait_until(held.handed_at), now);
         count_end(held, {}, WorkEnd::Outcome::timeout, now);
     } else if (!held.is_over) {
-        count_end(held, {}, has_failed ? WorkEnd::Outcome::error : WorkEnd::Outcome::done, now);
+        using enum WorkEnd::Outcome;
+        count_end(held, {}, is_broken ? error : has_failed ? declined : done, now);
     }
     std::optional<OutgoingAnswer> answer;
     if (!held.is_over) {
         answer.emplace(held.question, has_failed ? Outcome::failed : Outcome::answered);
-        if (has_failed && !api::is_service_topic(held.question.topic))
+        if (is_broken && !api::is_service_topic(held.question.topic))
             answer->failed_topic = held.question.topic;
         answer->letter.is_sealed = held.question.is_sealed;
         balancer_.note_reply(number, held.question.topic);
-        has_failed ? balancer_.note_failure(number, "", now) : balancer_.note_success(number, "");
+        is_broken ? balancer_.note_failure(number, "", now) : balancer_.note_success(number, "");
+        if (!has_failed) balancer_.note_time(number, "", now - held.handed_at);
     }
     erase(held);
     fill(number, now);

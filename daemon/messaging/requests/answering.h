@@ -40,6 +40,8 @@ public:
     std::function<std::string_view(std::string_view topic)> why_nobody;
     // Whether bans, roles and ACLs still let that host ask on that topic.
     std::function<bool(const crypto::NodeId& asker, std::string_view topic)> may_ask;
+    // Whether the ACLs let this host answer on that topic.
+    std::function<bool(std::string_view topic)> may_answer;
 
     // Without patterns it gets no more questions, and may still answer those that it has. A program
     // that states a limit is told of cancellations, and frees a place only by its reply.
@@ -58,14 +60,19 @@ public:
     // Its questions go to others, but for those for one reply that it may have started.
     void remove(const Program& program, Instant now);
 
-    // The daemon stops: questions for one reply that have not started go to other hosts.
+    // The daemon stops: questions for one reply that have not started go to other hosts. Only its
+    // own programs can still ask here, which they do on behalf of the open questions.
     void leave(Instant now);
+    // After that: whether programs have questions that the stop should wait for. Those for all
+    // hosts keep coming, and one of a run may itself be stopping the daemon.
+    bool has_unfinished() const;
 
     void ask(Question question, Instant now);
     void cancel(const gossip::MessageId& id, const crypto::NodeId& asker);
     // For the reply of the program that was given it; nullopt: nobody waits for that any more.
+    // `headers` are those of the reply, encoded.
     std::optional<OutgoingAnswer> take(const gossip::MessageId& id, const Program& program,
-                                       bool has_failed, Instant now);
+                                       bool has_failed, Instant now, ByteView headers = {});
     // The program's own answer could not be sent.
     void refuse(OutgoingAnswer answer, std::string_view why, Instant now);
 
@@ -96,9 +103,9 @@ private:
         TopicPatterns former_topics = {};  // by which it has got questions that are still open
         std::optional<std::size_t> limit = {};
         std::size_t open = 0;
-        std::size_t late = 0;     // of those, past their deadline
-        Instant late_at{};        // when the last became so
-        Instant handed_at{};      // when it has got its newest request
+        std::size_t late = 0;  // of those, past their deadline
+        Instant late_at{};     // when the last became so
+        Instant handed_at{};   // when it has got its newest request
         Overload overload = {};
         bool needs_signed = false;
 
@@ -161,7 +168,7 @@ private:
     std::optional<Instant> fill_at_;  // a program with a free place had too much to read
     std::set<std::pair<gossip::MessageId, crypto::NodeId>> cancelled_;
     std::deque<std::pair<gossip::MessageId, crypto::NodeId>> cancelled_order_;
-    bool is_leaving_ = false;
+    std::optional<Number> last_before_leaving_;  // set once the daemon stops
     Instant last_for_one_ = Instant::min();
     std::map<uid_t, std::size_t> bytes_of_restricted_;
     Number last_number_ = 0;

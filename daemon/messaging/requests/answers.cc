@@ -1,6 +1,19 @@
 #include "daemon/messaging/requests/answers.h"
 
+#include <array>
+
+#include "daemon/gossip/types/headers.h"
+
 namespace hearsay::host {
+
+// gRPC's status codes, but for those that OpenTelemetry counts as errors of a server: UNKNOWN,
+// DEADLINE_EXCEEDED, UNIMPLEMENTED, INTERNAL, UNAVAILABLE and DATA_LOSS.
+bool is_callers_mistake(ByteView headers) {
+    constexpr std::array kCodes{"1", "3", "5", "6", "7", "8", "9", "10", "11", "16"};
+    for (const auto& [name, value] : gossip::decode_headers(headers))
+        if (name == "grpc-status") return std::ranges::count(kCodes, value) > 0;
+    return false;
+}
 
 OutgoingAnswer::OutgoingAnswer(const IncomingQuestion& question, gossip::Letter::Outcome outcome,
                                std::string_view text)

@@ -15,6 +15,9 @@ inline Duration letter_lifetime(Duration left) {
                                 std::chrono::milliseconds(wire::kLifetimeMsMax));
 }
 
+// Returns whether an error reply with these encoded headers blames the caller, and not the service.
+bool is_callers_mistake(ByteView headers);
+
 // What this host has to say to a question.
 struct OutgoingAnswer {
     // Askers of other hosts compare these two.
@@ -28,8 +31,8 @@ struct OutgoingAnswer {
     gossip::Letter letter;
     Bytes payload;
     Instant until;
-    bool is_named;   // IncomingQuestion::is_named
-    bool is_direct;  // its question was: the asker sends no reminder
+    bool is_named;             // IncomingQuestion::is_named
+    bool is_direct;            // its question was: the asker sends no reminder
     std::string failed_topic;  // if this counts as a failure of its program
 };
 

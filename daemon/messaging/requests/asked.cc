@@ -4,6 +4,8 @@
 
 #include "api/names.h"
 #include "base/byte_io.h"
+#include "daemon/messaging/hosts/selection.h"
+#include "daemon/messaging/requests/answers.h"
 
 namespace hearsay::host {
 namespace {
@@ -33,12 +35,26 @@ AskedQuestions::Outcome AskedQuestions::Outcome::of(const gossip::Delivery& answ
     return {status_of(letter.outcome), answer.payload, answer.headers(), is_retryable};
 }
 
-AskedQuestions::Outcome AskedQuestions::Outcome::as_allowed_for(const Asker& asker,
-                                                                std::string_view topic) const {
+WorkEnd::Outcome AskedQuestions::Outcome::counted_as() const {
+    using enum WorkEnd::Outcome;
+    if (status == "ok") return done;
+    if (status == "silent") return timeout;
+    if (status == "gone" || text_of(payload) == OutgoingAnswer::kEnded) return crash;
+    if (status == "nobody" || is_retryable)
+        return text_of(payload) == OutgoingAnswer::kBusy ? overload : absent;
+    return is_callers_mistake(headers) ? declined : error;
+}
+
+AskedQuestions::Outcome AskedQuestions::as_allowed(const Outcome& outcome, const Asker& asker,
+                                                   const crypto::NodeId& host,
+                                                   std::string_view topic) {
     constexpr std::string_view kForbidden =
         "the answer came, and you may no longer ask on its topic";
-    const bool is_withheld = (status == "ok" || status == "error") && !asker.may_ask(topic);
-    return is_withheld ? Outcome{"error", bytes_of(kForbidden)} : *this;
+    constexpr std::string_view kExcluded =
+        "the reply was dropped, because an ACL no longer lets its host answer on this topic";
+    if (outcome.status != "ok" && outcome.status != "error") return outcome;
+    if (!asker.may_ask(topic)) return {"error", bytes_of(kForbidden)};
+    return access_.may_answer(host, topic) ? outcome : Outcome{"error", bytes_of(kExcluded)};
 }
 
 HostAnswer AskedQuestions::without_room(const HostAnswer& answer) {
@@ -109,6 +125,10 @@ void AskedQuestions::finish(Questions::iterator question, Instant now) {
     for (const MeantHost& host : asked.away)
         tell(*asked.asker, {id, host, "gone", now - asked.asked, {}}, asked.summary);
     asked.asker->end_question(id, asked.summary);
+    const std::string& topic = asked.guarded_topic;
+    if (topic.empty() || api::is_service_topic(topic) || api::is_daemon_topic(topic)) return;
+    if (asked.best == WorkEnd::Outcome::absent) asked.asker->note_no_responder(topic, {}, now);
+    asked.asker->note_call({WorkEnd::Kind::call, "", asked.best, now, now - asked.asked, topic});
 }
 
 // An answer that comes late, twice or unasked is nobody's.
@@ -120,7 +140,8 @@ void AskedQuestions::settle(Questions::iterator question, const crypto::NodeId& 
     if (meant.empty()) return;
     const Outcome told = asked.guarded_topic.empty()
                              ? outcome
-                             : outcome.as_allowed_for(*asked.asker, asked.guarded_topic);
+                             : as_allowed(outcome, *asked.asker, host, asked.guarded_topic);
+    asked.best = std::min(asked.best, told.counted_as());
     tell(*asked.asker,
          {id, meant.mapped(), told.status, now - asked.asked, told.payload, told.headers,
           told.is_retryable},

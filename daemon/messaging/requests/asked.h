@@ -7,6 +7,7 @@
 
 #include "daemon/messaging/port/program.h"
 #include "daemon/messaging/requests/recent_ends.h"
+#include "daemon/messaging/requests/request_access.h"
 
 namespace hearsay::host {
 
@@ -32,8 +33,7 @@ public:
         bool is_retryable = false;
 
         static Outcome of(const gossip::Delivery& answer);
-        // The asker may have lost its right to the topic while it waited.
-        Outcome as_allowed_for(const Asker& asker, std::string_view topic) const;
+        WorkEnd::Outcome counted_as() const;
     };
     struct Terms {
         Instant selected_at;  // when its hosts were chosen, which is before it was sent
@@ -51,6 +51,11 @@ public:
     // So that a notice is flooded whole.
     static constexpr std::size_t kNoticeSizeMax = std::size_t{32} << 10;
 
+    explicit AskedQuestions(RequestAccess& access) : access_(access) {}
+
+    // The asker or the host that replies may have lost its right to the topic meanwhile.
+    Outcome as_allowed(const Outcome& outcome, const Asker& asker, const crypto::NodeId& host,
+                       std::string_view topic);
     // In place of an answer for which the asker has no room.
     static HostAnswer without_room(const HostAnswer& answer);
     static bool is_worth_cancelling(Instant until, Instant now);
@@ -94,6 +99,7 @@ private:
         // Empty if the asker has needed no right on it, as for what every daemon answers.
         std::string guarded_topic = {};
         MemoryCharge charge{};
+        WorkEnd::Outcome best = WorkEnd::Outcome::absent;  // of its hosts so far
     };
     using Questions = std::map<gossip::MessageId, Question>;
     using Times = std::set<std::pair<Instant, gossip::MessageId>>;
@@ -107,6 +113,7 @@ private:
     void add_notice(const gossip::MessageId& id, const Question& question, bool is_cancel);
     void add_notice(Notice notice);
 
+    RequestAccess& access_;
     Questions questions_;
     std::map<const Asker*, std::size_t> counts_;
     RecentEnds recent_ends_;

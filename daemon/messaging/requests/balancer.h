@@ -5,8 +5,10 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
+#include <vector>
 
-#include "base/time.h"
+#include "daemon/messaging/requests/response_time.h"
 
 namespace hearsay::host {
 
@@ -16,6 +18,10 @@ namespace hearsay::host {
 // look idle. A request that got no reply counts as open until that responder replies on its topic.
 // A failure counts as one open request, each further one in a row as twice as many, and every round
 // of requests that passes the responder over takes one off.
+//
+// On a responder that is N times slower than the best one, each request counts N times, also the
+// new one. That handicap shrinks with every round that passes the responder over. Among equals a
+// local responder wins, unless another one is due to be measured.
 template <typename Responder>
 class Balancer {
 public:
@@ -25,33 +31,33 @@ public:
     static constexpr double kFailureWeightMax = 8;
     // Of topics and services of one responder. The entry that ends first makes room.
     static constexpr std::size_t kEntriesMax = 64;
+    // So many rounds take one request off a handicap.
+    static constexpr double kRoundsPerRequest = 4;
+    // A responder is measured again once it has been passed over for so many rounds and so long.
+    static constexpr double kProbeRounds = 32;
+    static constexpr Duration kProbePause = std::chrono::seconds(1);
+    // The times of a service that is not asked are kept for so long.
+    static constexpr Duration kTimesKeptFor = std::chrono::minutes(10);
 
     struct Choice {
         Responder responder;
         std::size_t open = 0;
         // Failures are counted by it: topics may be as many as the things that they ask about.
         std::string_view service = {};
+        bool is_local = false;
     };
 
     // Returns an index. Of equals, the first from `first` on wins. Precondition: there is a choice.
     std::size_t pick(std::span<const Choice> choices, std::size_t first, std::string_view topic,
                      Instant now) {
         forget_old(now);
-        std::size_t best = first;
-        Load least = load_of(choices[first], topic);
-        for (std::size_t i = 1; i < choices.size() && least != Load{}; ++i) {
-            const std::size_t index = (first + i) % choices.size();
-            const Load load = load_of(choices[index], topic);
-            if (load >= least) continue;
-            least = load;
-            best = index;
-        }
+        const std::size_t best = choices.size() == 1 ? 0 : compare(choices, first, topic, now);
         if (!failures_.empty()) pass_over_others(choices, best);
         return best;
     }
 
     void note_silence(const Responder& responder, std::string_view topic, Instant now) {
-        ++entry_of(silences_[responder], topic, now).load;
+        ++entry_of(silences_[responder], topic, now + kCountedFor).load;
     }
     // A reply on one topic says nothing of another: that may be another program's or thread's.
     void note_reply(const Responder& responder, std::string_view topic) {
@@ -60,14 +66,18 @@ public:
     void note_success(const Responder& responder, std::string_view service) {
         erase(failures_, responder, service);
     }
+    void note_time(const Responder& responder, std::string_view service, Duration took) {
+        if (Timing* const timing = find(timings_, responder, service)) timing->time.add(took);
+    }
     void note_failure(const Responder& responder, std::string_view service, Instant now) {
-        Entry& entry = entry_of(failures_[responder], service, now);
+        Entry& entry = entry_of(failures_[responder], service, now + kCountedFor);
         entry.load += entry.weight;
         entry.weight = std::min(2 * entry.weight, kFailureWeightMax);
     }
     void remove(const Responder& responder) {
         silences_.erase(responder);
         failures_.erase(responder);
+        timings_.erase(responder);
     }
 
 private:
@@ -76,32 +86,83 @@ private:
         double weight = 1;  // of the next failure
         Instant until{};
     };
-    using Entries = std::map<std::string, Entry, std::less<>>;
-    using Table = std::map<Responder, Entries>;
+    struct Timing {
+        ResponseTime time;
+        double rounds = kProbeRounds;  // that have passed it over since it was chosen
+        Instant chosen_at = Instant::min();
+        Instant until{};
+    };
+    template <typename Value>
+    using Entries = std::map<std::string, Value, std::less<>>;
+    template <typename Value>
+    using Table = std::map<Responder, Entries<Value>>;
     // Unanswered requests of other topics only break ties.
     using Load = std::pair<double, double>;
 
-    static Entry& entry_of(Entries& entries, std::string_view key, Instant now) {
-        if (entries.size() >= kEntriesMax && !entries.contains(key))
-            entries.erase(std::ranges::min_element(
-                entries, {}, [](const auto& entry) { return entry.second.until; }));
-        Entry& entry = entries[std::string(key)];
-        entry.until = now + kCountedFor;
-        return entry;
+    template <typename Value>
+    static Value& entry_of(Entries<Value>& entries, std::string_view key, Instant until) {
+        auto found = entries.find(key);
+        if (found == entries.end()) {
+            if (entries.size() >= kEntriesMax)
+                entries.erase(std::ranges::min_element(
+                    entries, {}, [](const auto& entry) { return entry.second.until; }));
+            found = entries.try_emplace(std::string(key)).first;
+        }
+        found->second.until = until;
+        return found->second;
     }
 
-    static void erase(Table& table, const Responder& responder, std::string_view key) {
+    static void erase(Table<Entry>& table, const Responder& responder, std::string_view key) {
         const auto found = table.find(responder);
         if (found == table.end()) return;
         found->second.erase(std::string(key));
         if (found->second.empty()) table.erase(found);
     }
 
-    Entry* failures_of(const Choice& choice) {
-        const auto found = failures_.find(choice.responder);
-        if (found == failures_.end()) return nullptr;
-        const auto entry = found->second.find(choice.service);
+    template <typename Value>
+    static Value* find(Table<Value>& table, const Responder& responder, std::string_view key) {
+        const auto found = table.find(responder);
+        if (found == table.end()) return nullptr;
+        const auto entry = found->second.find(key);
         return entry == found->second.end() ? nullptr : &entry->second;
+    }
+    Entry* failures_of(const Choice& choice) {
+        return find(failures_, choice.responder, choice.service);
+    }
+
+    std::size_t compare(std::span<const Choice> choices, std::size_t first, std::string_view topic,
+                        Instant now) {
+        // A responder that fails or hangs sets no standard, however quick it once was.
+        Duration best_mean = kTimesKeptFor;
+        compared_.clear();
+        for (const Choice& one : choices) {
+            Timing& timing = entry_of(timings_[one.responder], one.service, now + kTimesKeptFor);
+            compared_.push_back(&timing);
+            if (timing.time.is_measured() && failures_of(one) == nullptr &&
+                find(silences_, one.responder, topic) == nullptr)
+                best_mean = std::min(best_mean, timing.time.mean());
+        }
+        std::size_t best = first;
+        std::tuple<Load, bool, bool> least;
+        for (std::size_t i = 0; i < choices.size(); ++i) {
+            const std::size_t index = (first + i) % choices.size();
+            const Choice& one = choices[index];
+            Timing& timing = *compared_[index];
+            const bool is_due =
+                timing.rounds >= kProbeRounds && timing.chosen_at + kProbePause <= now;
+            const double handicap =
+                static_cast<double>(one.open + 1) * (timing.time.slowness(best_mean) - 1);
+            Load load = load_of(one, topic);
+            if (!is_due) load.first += std::max(0.0, handicap - timing.rounds / kRoundsPerRequest);
+            timing.rounds += 1.0 / static_cast<double>(choices.size() - 1);
+            const std::tuple rank(load, !is_due, !one.is_local);
+            if (i > 0 && rank >= least) continue;
+            least = rank;
+            best = index;
+        }
+        compared_[best]->rounds = 0;
+        compared_[best]->chosen_at = now;
+        return best;
     }
 
     Load load_of(const Choice& choice, std::string_view topic) {
@@ -127,15 +188,20 @@ private:
     void forget_old(Instant now) {
         if (now < forget_at_) return;
         forget_at_ = now + std::chrono::seconds(1);
-        for (Table* const table : {&silences_, &failures_}) {
-            for (auto& [responder, entries] : *table)
+        const auto forget = [&](auto& table) {
+            for (auto& [responder, entries] : table)
                 std::erase_if(entries, [&](const auto& one) { return one.second.until <= now; });
-            std::erase_if(*table, [](const auto& one) { return one.second.empty(); });
-        }
+            std::erase_if(table, [](const auto& one) { return one.second.empty(); });
+        };
+        forget(silences_);
+        forget(failures_);
+        forget(timings_);
     }
 
-    Table silences_;  // by topic
-    Table failures_;  // by service
+    Table<Entry> silences_;  // by topic
+    Table<Entry> failures_;  // by service
+    Table<Timing> timings_;  // by service, of responders that have been compared with others
+    std::vector<Timing*> compared_;  // scratch
     Instant forget_at_{};
 };
 

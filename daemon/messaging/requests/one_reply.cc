@@ -9,8 +9,15 @@ namespace {
 
 // Before it looks again for a responder, or for room to publish.
 constexpr Duration kAttemptPause = std::chrono::milliseconds(10);
+// The pause grows with the wait, up to this for a question that waits for a responder.
+constexpr Duration kWaitPauseMax = std::chrono::milliseconds(200);
 // As for any message: clients wait only so long for a reply.
 constexpr Duration kUnsentMax = std::chrono::seconds(10);
+
+WorkEnd::Outcome outcome_of_refusal(std::string_view code) {
+    if (code == "no_responders") return WorkEnd::Outcome::absent;
+    return code == "busy" ? WorkEnd::Outcome::overload : WorkEnd::Outcome::declined;
+}
 
 template <typename Key>
 void count_down(std::map<Key, std::size_t>& counts, const std::type_identity_t<Key>& key) {
@@ -55,14 +62,14 @@ std::size_t OneReplyQuestions::count_of(const Program& asker) const {
 // Equally loaded hosts take turns. The count is scrambled (Fibonacci hashing), or questions of
 // several topics in a fixed order would each meet the same host every time.
 const Responders::Candidate& OneReplyQuestions::least_loaded(
-    std::span<const Responders::Candidate> candidates, const std::string& topic) {
+    std::span<const Responders::Candidate> candidates, const std::string& topic, Instant now) {
     choices_.clear();
-    for (const auto& [host, pattern] : candidates) {
+    for (const auto& [host, pattern, is_self] : candidates) {
         const auto open = open_at_.find(host->id);
-        choices_.push_back({host->id, open == open_at_.end() ? 0 : open->second, pattern});
+        choices_.push_back({host->id, open == open_at_.end() ? 0 : open->second, pattern, is_self});
     }
     const std::size_t first = (((++turn_ * 0x9e3779b97f4a7c15) >> 32) * choices_.size()) >> 32;
-    return candidates[balancer_.pick(choices_, first, topic, now_().monotonic)];
+    return candidates[balancer_.pick(choices_, first, topic, now)];
 }
 
 void OneReplyQuestions::try_again_at(Question& question, std::optional<Instant> at) {
@@ -80,9 +87,14 @@ void OneReplyQuestions::try_next(Question& question) {
     };
     try_again_at(question, std::nullopt);
     if (now >= question.until && !question.open.empty()) return time_out(question);
+    const bool waits =
+        request.waits_for_responder && question.open.empty() && question.busy_hosts == 0;
+    if (waits && has_stopped_waiting_) return give_up(question, error_of(refusals::kLeaving));
+    if (waits && question.attempts >= kAttemptsMax) return wait_for_responder(question, nobody());
     if (question.attempts >= kAttemptsMax || question.busy_hosts >= kBusyHostsMax ||
         (question.id && now >= question.until))
         return give_up(question, nobody());
+    question.tried.is_nested = is_nested && is_nested(request);
     for (const Attempt& attempt : question.open) question.tried.hosts.insert(attempt.host.id);
     const Responders::Candidates& found =
         responders_.find(request.topic, request.words, request.is_sealed, question.tried);
@@ -97,6 +109,7 @@ void OneReplyQuestions::try_next(Question& question) {
         for (const std::string& warning : found.warnings) error.message += "; " + warning;
         if (found.stage != gossip::SyncStage::current)
             error.message += "; this host has not caught up with the network";
+        if (waits) return wait_for_responder(question, error);
         // A host that is busy has answered the doubt whether anybody serves the topic.
         if (question.busy_hosts == 0 && is_catching_up(found.stage))
             return pause_until(question.until, error);
@@ -104,7 +117,8 @@ void OneReplyQuestions::try_next(Question& question) {
             question.doubt_until = question.busy_hosts > 0 ? now : now + found.doubt;
         return pause_until(*question.doubt_until, error);
     }
-    const auto [host, pattern] = least_loaded(found.hosts, request.topic);
+    if (waits && now >= question.until) return give_up(question, nobody());
+    const auto [host, pattern, is_self] = least_loaded(found.hosts, request.topic, now);
     Attempt attempt{0, *host, std::string(pattern), now};
     const bool is_open_there = std::ranges::any_of(
         question.open, [&](const Attempt& one) { return one.host.id == attempt.host.id; });
@@ -121,6 +135,17 @@ void OneReplyQuestions::try_next(Question& question) {
     unsent_.push_back({attempt.ticket, &question});
     question.open.push_back(std::move(attempt));
     try_again_at(question, question.until);  // the flood may hold it back for longer
+}
+
+// The hosts that have had no responder are tried again after the pause.
+void OneReplyQuestions::wait_for_responder(Question& question, const ApiError& error) {
+    const Instant now = now_().monotonic;
+    if (now >= question.until) return give_up(question, error);
+    question.request.asker->note_no_responder(question.request.topic, question.request.words, now);
+    question.tried = {};
+    question.attempts = 0;
+    const Duration pause = std::clamp((now - question.asked) / 8, kAttemptPause, kWaitPauseMax);
+    try_again_at(question, std::min(now + pause, question.until));
 }
 
 std::deque<OneReplyQuestions::Unsent>::iterator OneReplyQuestions::find_unsent(
@@ -171,8 +196,9 @@ bool OneReplyQuestions::handle_answer(const gossip::Delivery& answer) {
     const auto attempt = std::ranges::find(question.open, found->first, &Attempt::id);
     if (attempt == question.open.end() || attempt->host.id != answer.publisher) return true;
     const Request& request = question.request;
-    handle_outcome(question, attempt,
-                   Outcome::of(answer).as_allowed_for(*request.asker, request.topic));
+    handle_outcome(
+        question, attempt,
+        asked_.as_allowed(Outcome::of(answer), *request.asker, answer.publisher, request.topic));
     return true;
 }
 
@@ -191,15 +217,28 @@ void OneReplyQuestions::handle_gone(const crypto::NodeId& host) {
 }
 
 void OneReplyQuestions::note_outcome(const std::string& topic, const Attempt& attempt,
-                                     std::string_view status) {
+                                     const Outcome& outcome, Instant now) {
     const crypto::NodeId& host = attempt.host.id;
-    const Instant now = now_().monotonic;
+    const std::string_view status = outcome.status;
     const bool has_answered = status == "ok" || status == "error";
     responders_.note(host, topic, has_answered);
     if (has_answered) balancer_.note_reply(host, topic);
     if (status == "silent") balancer_.note_silence(host, topic, now);
-    if (status == "ok") balancer_.note_success(host, attempt.pattern);
-    if (status == "error" || status == "nobody") balancer_.note_failure(host, attempt.pattern, now);
+    if (status == "ok") balancer_.note_time(host, attempt.pattern, now - attempt.selected_at);
+    if (outcome.counted_as() <= WorkEnd::Outcome::declined)
+        balancer_.note_success(host, attempt.pattern);
+    else if (status == "error" || status == "nobody")
+        balancer_.note_failure(host, attempt.pattern, now);
+}
+
+void OneReplyQuestions::count(const Question& question, WorkEnd::Outcome outcome, Instant now) {
+    const Request& request = question.request;
+    if (outcome == WorkEnd::Outcome::absent)
+        request.asker->note_no_responder(request.topic, request.words, now);
+    const std::string& pattern =
+        question.open.empty() ? question.pattern : question.open.front().pattern;
+    request.asker->note_call(
+        {WorkEnd::Kind::call, pattern, outcome, now, now - question.asked, request.topic});
 }
 
 // The attempt is open no more.
@@ -213,12 +252,13 @@ void OneReplyQuestions::close(const Question& question, const Attempt& attempt) 
 void OneReplyQuestions::handle_outcome(Question& question, Attempts attempt,
                                        const Outcome& outcome) {
     const Instant now = now_().monotonic;
-    const Attempt from = std::move(*attempt);
+    Attempt from = std::move(*attempt);
     question.open.erase(attempt);
     close(question, from);
     const std::string_view status = outcome.status;
     const std::string_view text = text_of(outcome.payload);
-    note_outcome(question.request.topic, from, status);
+    note_outcome(question.request.topic, from, outcome, now);
+    question.pattern = std::move(from.pattern);
     const bool is_unstarted = status == "nobody";
     const bool is_lost = status == "gone" || (status == "error" && text == OutgoingAnswer::kEnded);
     if (!is_unstarted && !(is_lost && question.request.may_retry)) {
@@ -259,19 +299,28 @@ void OneReplyQuestions::time_out(Question& question) {
 // An attempt that is still open will end the question.
 void OneReplyQuestions::give_up(Question& question, const ApiError& error) {
     if (!question.open.empty()) return try_again_at(question, question.until);
-    if (const std::optional<Failure>& failure = question.failure)
+    const std::optional<Failure>& failure = question.failure;
+    // Who has waited in vain gets the error, if the protocol still allows one after an attempt.
+    const bool has_only_waited = question.request.waits_for_responder &&
+                                 question.request.needs_end && failure && failure->is_retryable &&
+                                 question.busy_hosts == 0;
+    if (failure && !has_only_waited) {
         conclude(question, failure->host,
                  {failure->status, bytes_of(failure->text), {}, failure->is_retryable});
-    else
+    } else {
+        if (error.code != refusals::kLeaving.code)  // such a call is repeated with the next daemon
+            count(question, outcome_of_refusal(error.code), now_().monotonic);
         question.call->handle_refusal(error);
+    }
     end(question, false);
 }
 
 void OneReplyQuestions::conclude(Question& question, const MeantHost& host,
                                  const Outcome& outcome) {
-    question.call->handle_outcome({id_of(question), host, outcome.status,
-                                   now_().monotonic - question.asked, outcome.payload,
-                                   outcome.headers, outcome.is_retryable});
+    const Instant now = now_().monotonic;
+    count(question, outcome.counted_as(), now);
+    question.call->handle_outcome({id_of(question), host, outcome.status, now - question.asked,
+                                   outcome.payload, outcome.headers, outcome.is_retryable});
 }
 
 // An attempt that is still open has lost to a faster one, or its asker has stopped waiting.
@@ -310,7 +359,12 @@ void OneReplyQuestions::cancel_by_tag(std::uint64_t tag, const Program& asker) {
     if (question.request.asker == &asker && question.request.tag == tag) cancel(question);
 }
 
+// A library may notice the deadline just before this host does.
 void OneReplyQuestions::cancel(Question& question) {
+    if (const Instant now = now_().monotonic;
+        !AskedQuestions::is_worth_cancelling(question.until, now))
+        count(question,
+              question.open.empty() ? WorkEnd::Outcome::absent : WorkEnd::Outcome::timeout, now);
     if (question.request.needs_end)
         question.call->handle_refusal({"cancelled", "it was cancelled"});
     end(question, true);

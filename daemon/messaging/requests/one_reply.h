@@ -56,7 +56,12 @@ public:
         // The asker is told no id, so it waits for an end also after it has cancelled.
         bool needs_end = false;
         std::optional<std::uint64_t> tag = {};  // the asker's own number for it, to cancel by
+        bool waits_for_responder = false;
+        Instant first_used{};  // when the asker's connection first published or asked
     };
+
+    // Whether the asker may be working on a request itself. Set only once the daemon stops.
+    std::function<bool(const Request&)> is_nested;
 
     OneReplyQuestions(AskedQuestions& asked, Responders& responders, const ApiClock& now)
         : asked_(asked), responders_(responders), now_(now) {}
@@ -71,6 +76,9 @@ public:
     void cancel(const gossip::MessageId& id, const Program& asker);
     void cancel_by_tag(std::uint64_t tag, const Program& asker);
     void cancel_all(const Program& asker, bool is_gone);
+    // The daemon stops. Questions that wait for a responder are refused from now on, so that their
+    // askers turn to the next daemon.
+    void stop_waiting() { has_stopped_waiting_ = true; }
     void serve();
     std::optional<Instant> next_deadline() const;
 
@@ -108,6 +116,7 @@ private:
         std::size_t attempts = 0;
         std::size_t busy_hosts = 0;
         Responders::Tried tried = {};
+        std::string pattern = {};  // of the attempt that has ended last
         // The outcome, unless a later attempt has a better one.
         std::optional<Failure> failure = {};
         std::vector<std::string> warnings = {};
@@ -131,13 +140,16 @@ private:
             gossip::MessageId{{}, static_cast<std::uint32_t>(question.number)});
     }
     void try_next(Question& question);
+    void wait_for_responder(Question& question, const ApiError& error);
     void try_again_at(Question& question, std::optional<Instant> at);
     const Responders::Candidate& least_loaded(std::span<const Responders::Candidate> candidates,
-                                              const std::string& topic);
+                                              const std::string& topic, Instant now);
     std::deque<Unsent>::iterator find_unsent(gossip::PublishTicket ticket);
     void handle_sent(Question& question, const gossip::Event& accepted);
     void handle_outcome(Question& question, Attempts attempt, const Outcome& outcome);
-    void note_outcome(const std::string& topic, const Attempt& attempt, std::string_view status);
+    void note_outcome(const std::string& topic, const Attempt& attempt, const Outcome& outcome,
+                      Instant now);
+    static void count(const Question& question, WorkEnd::Outcome outcome, Instant now);
     void close(const Question& question, const Attempt& attempt);
     void time_out(Question& question);
     void give_up(Question& question, const ApiError& error);
@@ -161,6 +173,7 @@ private:
     std::vector<Balancer<crypto::NodeId>::Choice> choices_;  // scratch
     Number last_number_ = 0;
     std::uint64_t turn_ = 0;
+    bool has_stopped_waiting_ = false;
 };
 
 }  // namespace hearsay::host

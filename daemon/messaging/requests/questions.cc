@@ -41,6 +41,7 @@ bool Questions::take(const gossip::Delivery& delivery) {
 
 void Questions::handle_event(const gossip::Event& event) {
     asked_.recent_ends().handle_event(event, now_().monotonic);
+    access_.handle_event(event);
     responders_.handle_event(event);
 }
 
@@ -77,11 +78,12 @@ void Questions::handle_question(const gossip::Delivery& delivery) {
     question.is_named =
         delivery.is_direct || delivery.letter->epoch != 0 || delivery.letter->resent;
     question.may_have_run = delivery.may_repeat;
+    question.is_local = question.asker == node_.identity().id;
     // hearsay's own services keep a journal, and know whether it has.
     if (delivery.may_repeat && !api::is_service_topic(question.topic) &&
         !api::is_daemon_topic(question.topic))
         answering_.add({question, gossip::Letter::Outcome::failed, OutgoingAnswer::kEnded});
-    else if (question.asker == node_.identity().id || api::is_daemon_topic(question.topic))
+    else if (question.is_local || api::is_daemon_topic(question.topic))
         postponed_.push_back(std::move(question));
     else
         answer(std::move(question));
@@ -96,6 +98,7 @@ void Questions::answer(IncomingQuestion&& question) {
     const MemberNames::Names& names = names_.of(question.asker);
     question.asker_name = names.name;
     question.asker_label = names.label;
+    question.asker_roles = access_.roles_of(question.asker);
     answering_.ask(std::move(question), now_().monotonic);
 }
 
@@ -176,7 +179,24 @@ Questions::WithoutSuccessor Questions::patterns_without_successor() {
     return found;
 }
 
+bool Questions::has_responder(const std::string& topic, const SelectionWords& words) {
+    const Responders::Candidates& found = responders_.find(topic, words, false, {});
+    return found.are_known || found.error;
+}
+
+// The daemon cannot see which process has started which. A command that a responder runs for a
+// request is known by its connection, which is younger than that request.
+bool Questions::is_nested(const OneReplyQuestions::Request& request) const {
+    bool may_be = false;
+    answering_.for_each_open([&](const Program& program, const IncomingQuestion&, Instant came) {
+        may_be |= program.process() == request.asker->process() || came <= request.first_used;
+    });
+    return may_be;
+}
+
 void Questions::leave() {
+    if (std::exchange(has_left_, true)) return;
+    for_one_.is_nested = std::bind_front(&Questions::is_nested, this);
     if (responders_.withdraw()) withdrawn_at_ = now_().monotonic;
     answering_.leave(now_().monotonic);
     send_answers();

@@ -13,14 +13,20 @@ public:
     static constexpr std::size_t kOpenMax = 16'384;  // of one program
 
     Questions(NodePort& node, MemberNames& names, const ApiClock& now)
-        : node_(node), names_(names), now_(now), responders_(node, now) {
+        : node_(node), names_(names), now_(now) {
         answering_.may_ask = std::bind_front(&NodePort::allows, &node);
+        answering_.may_answer = [this](std::string_view topic) {
+            return access_.may_answer(node_.identity().id, topic);
+        };
         answering_.on_health_changed = [this] { have_patterns_changed_ = true; };
     }
 
     // The answer on api::kClientsTopic, for a pattern.
     std::function<std::string(std::string_view topic)> list_clients;
 
+    RequestAccess& access() { return access_; }
+    // Whether one of those hosts is known to answer the topic, or the words select none any more.
+    bool has_responder(const std::string& topic, const SelectionWords& words);
     AskedQuestions& asked() { return asked_; }
     OneReplyQuestions& for_one() { return for_one_; }
     Answering& answering() { return answering_; }
@@ -54,8 +60,11 @@ public:
     };
     WithoutSuccessor patterns_without_successor();
     // To be called every few seconds, as a responder stops counting as failing after a while.
-    void keep_house() { have_patterns_changed_ |= has_announced_failing_; }
-    // The daemon stops.
+    void keep_house() {
+        have_patterns_changed_ |= has_announced_failing_;
+        access_.forget();
+    }
+    // The daemon stops. Further calls change nothing.
     void leave();
     // After that: whether a question for one reply may still be on its way here. If it came behind
     // the goodbye, its asker could not know that it has not started, and would not ask elsewhere.
@@ -70,6 +79,7 @@ private:
     void handle_answer(const gossip::Delivery& delivery);
     void handle_cancellation(const gossip::Delivery& delivery);
     void answer(IncomingQuestion&& question);
+    bool is_nested(const OneReplyQuestions::Request& request) const;
     void note_new_patterns();
     void announce();
     std::string own_links() const;
@@ -79,15 +89,17 @@ private:
     NodePort& node_;
     MemberNames& names_;
     const ApiClock& now_;
-    AskedQuestions asked_;
+    RequestAccess access_{node_};
+    AskedQuestions asked_{access_};
     Answering answering_;
-    Responders responders_;
+    Responders responders_{node_, access_, now_};
     OneReplyQuestions for_one_{asked_, responders_, now_};
     RecentAnswers recent_;
     // Those of this host itself, whose asker gets its reply first, and those for the daemon.
     std::vector<IncomingQuestion> postponed_;
     std::optional<Instant> answer_again_at_;
     std::optional<Instant> withdrawn_at_;  // the announcement of its responders, at a stop
+    bool has_left_ = false;
     bool have_patterns_changed_ = false;
     bool has_announced_failing_ = false;
 };

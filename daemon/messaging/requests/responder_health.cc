@@ -6,10 +6,9 @@ bool ResponderHealth::note(std::uint64_t responder, const WorkEnd& end) {
     using enum WorkEnd::Outcome;
     if (end.outcome == overload) return false;
     const bool was_failing = is_failing(responder, end.subject, end.at);
-    outcomes_[responder].add(end.outcome != done, end.at);
+    outcomes_[responder].add(end.has_failed(), end.at);
     if (end.outcome == crash) note_crash(end.subject, end.at);
-    if (const auto found = crashes_.find(end.subject);
-        end.outcome == done && found != crashes_.end())
+    if (const auto found = crashes_.find(end.subject); !end.has_failed() && found != crashes_.end())
         crashes_.erase(found);
     return is_failing(responder, end.subject, end.at) != was_failing;
 }

@@ -90,7 +90,7 @@ void Responders::announce(const std::set<std::string>& patterns,
 
 bool Responders::withdraw() {
     has_withdrawn_ = true;
-    const bool has_had_any = !std::exchange(own_, {}).empty();
+    const bool has_had_any = !own_.empty();
     due_ = now_().monotonic;
     serve();
     return has_had_any || now_().monotonic < may_shrink_at_;  // the last one has only just ended
@@ -103,10 +103,11 @@ void Responders::serve() {
     are_announcements_stale_ = true;
     read_announcements();
     const auto stated = announced_.find(node_.identity().id);
-    if (own_.empty() && stated != announced_.end()) node_.unset_value(api::kRespondersKey);
-    if (!own_.empty() && (stated == announced_.end() || stated->second != own_))
+    const bool has_any = !own_.empty() && !has_withdrawn_;
+    if (!has_any && stated != announced_.end()) node_.unset_value(api::kRespondersKey);
+    if (has_any && (stated == announced_.end() || stated->second != own_))
         node_.set_value({api::kRespondersKey, own_, 0, true, true});
-    due_ = own_.empty() ? std::nullopt : std::optional(now + kAnnouncePause);
+    due_ = has_any ? std::optional(now + kAnnouncePause) : std::nullopt;
 }
 
 void Responders::read_announcements() {
@@ -199,7 +200,8 @@ Responders::Successor Responders::successor_for(std::string_view topic) {
     read_announcements();
     Successor best = Successor::none;
     for (const Selected& one : all.hosts)
-        if (one.can_take_over) best = std::max(best, fitness_of(one, topic));
+        if (one.can_take_over && access_.may_answer(one.host.id, topic))
+            best = std::max(best, fitness_of(one, topic));
     return best;
 }
 
@@ -207,11 +209,11 @@ Responders::Successor Responders::successor_for(std::string_view topic) {
 // their small share of the requests, which shows when they work again.
 bool Responders::yields_to_others(const Selected& selected, const Choice& choice,
                                   std::string_view topic) const {
-    return selected.is_draining &&
-           (fitness_of(selected, topic) != Successor::working ||
-            std::ranges::any_of(choice.hosts, [&](const Selected& other) {
-                return !other.is_draining && fitness_of(other, topic) == Successor::working;
-            }));
+    return selected.is_draining && (fitness_of(selected, topic) != Successor::working ||
+                                    std::ranges::any_of(choice.hosts, [&](const Selected& other) {
+                                        return !other.is_draining &&
+                                               fitness_of(other, topic) == Successor::working;
+                                    }));
 }
 
 const Responders::Candidates& Responders::find(const std::string& topic,
@@ -225,8 +227,10 @@ const Responders::Candidates& Responders::find(const std::string& topic,
     read_announcements();
     const Instant now = now_().monotonic;
     std::tuple best(Knowledge::does_not_answer, false, false, false);
+    bool has_excluded = false;
     for (const Selected& one : choice.hosts) {
-        if (tried.exhausted.contains(one.host.id)) continue;
+        const bool is_stopping = one.is_self && has_withdrawn_;
+        if (tried.exhausted.contains(one.host.id) || (is_stopping && !tried.is_nested)) continue;
         const bool is_again = tried.hosts.contains(one.host.id);
         if (!one.is_self)
             found.doubt =
@@ -234,12 +238,19 @@ const Responders::Candidates& Responders::find(const std::string& topic,
         std::string_view pattern = topic;
         const Knowledge knowledge = knowledge_of(one, topic, pattern);
         const std::tuple rank(knowledge, is_again, one.host.state == gossip::MemberState::suspect,
-                              yields_to_others(one, choice, topic));
+                              is_stopping || yields_to_others(one, choice, topic));
         if (knowledge == Knowledge::does_not_answer || rank > best) continue;
+        if (!access_.may_answer(one.host.id, topic)) {
+            has_excluded = true;
+            continue;
+        }
         if (rank < best) found.hosts.clear();
         best = rank;
-        found.hosts.push_back({&one.host, pattern});
+        found.hosts.push_back({&one.host, pattern, one.is_self});
     }
+    found.are_known = std::get<Knowledge>(best) == Knowledge::answers;
+    if (found.hosts.empty() && has_excluded)
+        found.warnings.emplace_back("an ACL excludes some hosts: see `hearsay network rules`");
     if (found.hosts.empty()) found.stage = node_.sync().values;
     return found;
 }

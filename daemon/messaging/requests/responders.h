@@ -5,6 +5,7 @@
 
 #include "daemon/messaging/hosts/addressing.h"
 #include "daemon/messaging/hosts/member_names.h"
+#include "daemon/messaging/requests/request_access.h"
 
 namespace hearsay::host {
 
@@ -17,6 +18,7 @@ public:
         const MeantHost* host = nullptr;
         std::string_view
             pattern;  // of its announcement that matches; the topic if it announces none
+        bool is_self = false;
     };
     // What is known of the hosts that a selection means.
     struct Candidates {
@@ -28,15 +30,19 @@ public:
         std::optional<ApiError> error;  // of the selection
         // Without any: whether this host would know of one.
         gossip::SyncStage stage = gossip::SyncStage::current;
+        bool are_known = false;  // there are hosts, and they are known to answer the topic
     };
 
     // The hosts that a question has gone to.
     struct Tried {
         std::set<crypto::NodeId> hosts;
         std::set<crypto::NodeId> exhausted;  // those of them that have no further program for it
+        // A program of this host may be waiting for the reply, so a stopping host still counts.
+        bool is_nested = false;
     };
 
-    Responders(NodePort& node, const ApiClock& now) : node_(node), now_(now) {}
+    Responders(NodePort& node, RequestAccess& access, const ApiClock& now)
+        : node_(node), access_(access), now_(now) {}
 
     // The patterns of all programs of this host, and those that only failing programs answer.
     void announce(const std::set<std::string>& patterns, const std::set<std::string>& failing);
@@ -46,7 +52,7 @@ public:
     std::optional<Instant> next_deadline() const { return due_; }
 
     // A host that has been tried comes after those that have not, and a draining one comes last,
-    // unless it is the only kind whose responders work.
+    // unless it is the only kind whose responders work. None is among them that an ACL excludes.
     // The result is valid until the next call of any method but note().
     const Candidates& find(const std::string& topic, const SelectionWords& words, bool is_sealed,
                            const Tried& tried);
@@ -87,8 +93,9 @@ private:
                            std::string_view& pattern) const;
 
     NodePort& node_;
+    RequestAccess& access_;
     const ApiClock& now_;
-    std::string own_;  // the text of this host's value; empty: it has none
+    std::string own_;  // the text of this host's value, unless it has withdrawn; empty: none
     bool has_withdrawn_ = false;
     std::optional<Instant> due_;
     Instant may_shrink_at_{};

@@ -89,10 +89,10 @@ class LifeCycle:
         self.responder(self.b)
         self.ask(HOLD)
         self.await_lines(self.b, "began")
-        with self.b.api() as caller, self.assertRaises(BrokenPipeError):
+        with self.a.api() as caller, self.assertRaises(BrokenPipeError):
             caller.call("ping")
-            self.b.process.terminate()
-            for _ in range(1000):
+            self.a.process.terminate()
+            while True:
                 caller.call("publish", b"x", topic="news")
         self.release(self.b)
         self.assertEqual(self.answers(1), [("ok", b"done\n")])
