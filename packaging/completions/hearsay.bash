@@ -65,7 +65,7 @@ _hearsay_table()
         'network unban') arguments=(hosts) ;;
         'network accept') options+=([--name]=''); arguments=(hosts) ;;
         'network role') options+=([--remove]=flag [--yes]=flag); arguments=('' hosts); last_repeats=yes ;;
-        'network allow') options+=([--everyone]=flag [--yes]=flag); arguments=(topics ''); last_repeats=yes ;;
+        'network allow') options+=([--answer]=flag [--everyone]=flag [--yes]=flag); arguments=(topics ''); last_repeats=yes ;;
         'network restrict') options+=([--remove]=flag); arguments=('' topics); last_repeats=yes ;;
         'network rules') options+=([--json]=flag) ;;
         'network keeper') options+=([--recover]=flag [--json]=flag); arguments=('=create follow export import' '') ;;

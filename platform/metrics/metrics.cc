@@ -396,6 +396,7 @@ void write_work(Page& page, const std::vector<api::WorkTotals>& work) {
 }
 
 void write_calls(Page& page, const std::vector<api::CalledService>& services) {
+    if (services.empty()) return;
     LabelledTotals rows;
     for (const api::CalledService& service : services)
         for (const api::WorkTotals& totals : service.callers)

@@ -163,6 +163,7 @@ class BadHour(Plan):
                             lost_until=min(self.await_gaps(), banned_at), silenced=dict.fromkeys(banned, banned_at))
         self.shop.hearsay(self.choices.choice(APPS), "queue", "retry", "shipping")
         cut_off = {(name, code) for name in banned for code in ("banned", "alone", "member_failed", "queue_copies")}
+        cut_off |= {(banned[0], "calls_unanswered"), (banned[0], "calls_failing")}  # the gateway gets no prices
         self.review.conclude(allowed, {"queue_failed", "queue_retrying", *cut_off})
 
     def host_replaced(self):
@@ -212,7 +213,8 @@ class BadHour(Plan):
         time.sleep(GAP_WITHIN)
         allowed = Allowance(refusals=True, unlogged=crashed, repeats=True, lost_until=stopped_at,
                             silenced=dict.fromkeys(crashed, stopped_at))
-        self.review.conclude(allowed, {"member_failed", "queue_retrying", "queue_copies", "alone"},
+        # A gateway may be back before any responder.
+        self.review.conclude(allowed, {"member_failed", "queue_retrying", "queue_copies", "alone", "calls_unanswered"},
                              backoff=self.elapsed())
 
 

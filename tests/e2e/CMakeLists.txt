@@ -7,6 +7,7 @@ hearsay_slow(e2e_stalled_jobs e2e_queue_copies)
 hearsay_slow(e2e_doubt e2e_many_routes)
 hearsay_slow(e2e_backup_checks e2e_stopping e2e_help_examples)
 hearsay_slow(e2e_gate e2e_budget e2e_memory_limit e2e_request_mix)
+hearsay_slow(e2e_three_tiers)
 if(HEARSAY_SANITIZE)
   # Creating a network of 2,000 hosts takes 2.6 s of a core under ASan, and the command waits only 15 s for it.
   set_tests_properties(e2e_network_plan PROPERTIES RUN_SERIAL TRUE)

@@ -27,7 +27,7 @@ def rows_of(output):
     """Of the table of `hearsay clients`: each by the heads of its columns, and whole as "line"."""
     head, *lines = output.splitlines() or [""]
     rows = [dict(zip(head.split(), re.split(r" {2,}", line.strip())), line=line) for line in lines]
-    return [row for row in rows if "PID" in row]
+    return [row for row in rows if "PID" in row and row.get("ROLE") != "caller"]  # a caller only suffers
 
 
 def saying(*words):

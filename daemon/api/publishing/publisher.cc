@@ -6,6 +6,7 @@
 
 #include "api/names.h"
 #include "daemon/api/publishing/program_call.h"
+#include "daemon/messaging/hosts/labels.h"
 #include "wire/signed_bytes.h"
 
 namespace hearsay::host {
@@ -564,16 +565,24 @@ std::optional<ApiError> Publisher::address(const SendRequest& request) {
     RequestAccess& access = questions_.access();
     if (publish.kind != Kind::question || !access.is_restricted(publish.topic)) return std::nullopt;
     SelectionWords allowed;
-    for (const MeantHost& host : std::exchange(publish.meant, {}))
+    std::vector<std::string> excluded;
+    for (const MeantHost& host : std::exchange(publish.meant, {})) {
         if (access.may_answer(host.id, publish.topic))
             allowed.to.push_back(crypto::to_text(host.id));
-    if (allowed.to.empty())
-        return ApiError{"no_role", "an ACL lets none of the selected hosts answer " +
-                                       publish.topic + ": see `hearsay network rules`"};
+        else
+            excluded.push_back(host.label);
+    }
+    const std::string why = "an ACL does not let " + some_of(excluded) + " answer " +
+                            publish.topic + ": see `hearsay network rules`";
+    if (allowed.to.empty()) return ApiError{"no_role", why};
+    std::vector<std::string> warnings = publish.warnings;
+    if (request.hosts.to && !excluded.empty()) warnings.push_back(why);
     publish.recipients.clear();
     publish.letter->to.clear();
     publish.letter->more_hosts.clear();
-    return address(allowed, is_sealed);
+    auto error = address(allowed, is_sealed);
+    publish.warnings = std::move(warnings);
+    return error;
 }
 
 std::optional<ApiError> Publisher::address(const SelectionWords& words, bool is_sealed) {

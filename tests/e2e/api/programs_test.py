@@ -91,7 +91,7 @@ class Programs(ProgramsCase):
         (row,) = programs(a, topic="price/tea", errors=True)
         self.assert_has(row, host="b", kind="responder", done=0, failed=40, problem="failing", cause="error",
                         error=None, topics=["price/*", "stock"])
-        self.assert_advice(b, "program_failing", "has failed 40 of 40 requests")
+        self.assert_finding(b, "program_failing", "has failed 40 of 40 requests", is_advice=False)
         self.assertIn("no [31m database?\n", b.command("clients", "--local").stdout)
         with a.api() as api:
             api.call("ask", b"", topic="hearsay/clients", to=["b"])

@@ -261,7 +261,8 @@ class WhoMayAnswer(CallsCase):
         caller, refusals_of_c = self.connect(a), lambda: c.call("status")["counters"]["direct_sent"]
         before = refusals_of_c()
         for op, keys in [("ask", {"one": True})] * 6 + [("ask", {}), ("ask.sealed", {"to": [key_of(b), key_of(c)]})]:
-            self.assertEqual(caller.call(op, b"", topic="pay", **keys)["hosts"], 1)
+            sent = caller.call(op, b"", topic="pay", **keys)
+            self.assertEqual((sent["hosts"], "does not let c answer" in str(sent.get("warnings"))), (1, "to" in keys))
             self.reply(good)
             self.assertEqual(caller.next_event("asked")[0]["ok"], 1)
         for one, code in ((True, "no_responders"), (False, "no_role")):

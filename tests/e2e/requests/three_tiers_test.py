@@ -31,7 +31,8 @@ def front(question):
 def cart(question):
     time.sleep(0.05)
     paid = call("pay", question.payload, question.time_left())
-    hearsay.publish("receipts", paid, path=path)
+    with hearsay.Client(path) as client:
+        client.publish("receipts", paid)
     return paid + b" cart"
 
 
@@ -42,7 +43,7 @@ def pay(question):
 def load():
     for number in itertools.count():
         try:
-            reply = call("front", str(number), 120)
+            reply = call("front", str(number), 600)
             sys.stdout.write("ok\\n" if reply == b"%d pay cart front" % number else f"wrong: {{reply}}\\n")
         except hearsay.Error as error:
             sys.stdout.write(f"failed: {{error!r}}\\n")

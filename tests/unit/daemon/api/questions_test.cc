@@ -148,7 +148,7 @@ TEST_CASE("in short lines a number always stands for the host of its last peer e
         host.bytes[1] = static_cast<std::uint8_t>(which >> 8);
         const std::string name = "n" + std::to_string(round / 500);
         std::string line;
-        const std::size_t number = numbers.introduce(host, name, name, line);
+        const std::size_t number = numbers.introduce(host, name, name, {}, line);
         if (bits() % 50 == 0) {
             numbers.repeat(host);
             continue;
