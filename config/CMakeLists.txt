@@ -5,7 +5,7 @@ add_library(hearsay_config STATIC ${CONFIG_SOURCES})
 hearsay_unite(hearsay_config)
 # The shared libtomlplusplus: compiling the parser anew takes four times as long as all of config.
 target_link_libraries(hearsay_config
-  PUBLIC hearsay_base hearsay_crypto PRIVATE PkgConfig::TOMLPLUSPLUS)
+  PUBLIC hearsay_base hearsay_crypto PRIVATE hearsay_api PkgConfig::TOMLPLUSPLUS)
 
 # Checked in every build, because a commit changes no file that the build watches.
 set(COMMIT_SOURCE "${PROJECT_BINARY_DIR}/generated/config/commit.cc")

@@ -108,8 +108,8 @@ export interface SubscribeOptions extends Abortable {
   /** First replays what this host has received after the message with this id. Not together with `sinceMs`. */
   after?: string;
   /**
-   * The messages of each publishing connection come in the order in which it sent them. That is the default,
-   * unless the daemon is 0.6.0. With false, no message waits for an earlier one that is missing.
+   * The messages of each publishing connection come in the order in which it sent them. With false, no message
+   * waits for an earlier one that is missing. Without this option the daemon decides, and it keeps no order.
    */
   ordered?: boolean;
   /** Called in place of the warning. What it throws ends the loop. */

@@ -99,9 +99,9 @@ def subscribe(*topics: str, path: str | None = None, timeout: Duration = ANSWER_
 
     In a topic `*` stands for any run of characters and `?` for one. From the return on, nothing
     that arrives is missed. With `since`, the id of the last message that was seen or a number of
-    seconds, what this host got after it and has not expired comes first. The messages of each
-    publishing connection come in the order in which it sent them; a daemon of 0.6.0 needs `ordered=True`
-    for that. With `ordered=False` no message waits for an earlier one that is missing.
+    seconds, what this host got after it and has not expired comes first. With `ordered` the
+    messages of each publishing connection come in the order in which it sent them. With None the
+    daemon decides, and it keeps no order.
 
     `reconnect` says what happens when the daemon goes away, as for an upgrade. True: it is waited
     for, at the start for up to `timeout`, and what came after the last message follows. False: a
