@@ -4,6 +4,7 @@
 #include <set>
 #include <sstream>
 
+#include "api/names.h"
 #include "api/rules.h"
 #include "api/values.h"
 #include "config/text/acl.h"
@@ -144,7 +145,7 @@ std::optional<ApiError> check_acls(const KeepingSnapshot& keeping, const api::Te
 
 // Whether a host answers requests within the pattern, and no ACL says which hosts may.
 bool is_open_to_any_responder(const NodePort& node, const std::string& pattern) {
-    if (pattern.starts_with("hearsay/")) return false;
+    if (glob_matches(api::kOwnTopics, pattern)) return false;
     for (const KeepingSnapshot::Rule& rule : node.keeping().rules)
         if (const auto answered = config::answered_pattern_in(rule.pattern);
             answered && globs_overlap(*answered, pattern))

@@ -107,7 +107,8 @@ void Answering::leave(Instant now) {
 bool Answering::has_unfinished() const {
     return std::ranges::any_of(held_, [&](const auto& entry) {
         const Held& held = entry.second;
-        return !held.is_over && !api::is_service_topic(held.question.topic) &&
+        const bool is_dispatched = held.responder != 0 || !held.takers.empty();
+        return is_dispatched && !held.is_over && !api::is_service_topic(held.question.topic) &&
                (held.question.is_for_one || held.number <= last_before_leaving_);
     });
 }
@@ -166,7 +167,7 @@ void Answering::dispatch(Held& held, Instant now) {
     if (takers.empty()) return turn_down(held, OutgoingAnswer::kEnded);
     if (question.is_for_one) last_for_one_ = std::max(last_for_one_, held.came);
     if (last_before_leaving_ && question.is_for_one &&
-        (!question.is_local || held.number <= *last_before_leaving_))
+        (!question.is_local || held.number <= *last_before_leaving_ || !has_unfinished()))
         return turn_down(held, "its daemon is stopping");
     std::erase_if(takers, [&](Number number) {
         return question.is_sealed &&

@@ -4,6 +4,7 @@ import json
 import os
 import pwd
 import select
+import signal
 import time
 import unittest
 
@@ -125,6 +126,17 @@ class Routine(CallsCase):
         reader.next_event("message")
         (worker := self.connect(a)).call("subscribe", queue="mail")
         worker.next_event("message")
+
+    def test_a_local_request_that_crosses_the_stop_is_answered_or_refused_as_unstarted(self):
+        (a,) = self.network_of("a")
+        responder, caller = self.responder(a, a), self.connect(a, short=True)
+        a.process.send_signal(signal.SIGSTOP)  # so that the daemon finds both in one turn
+        self.send(caller, wait_for_responder=True)
+        a.process.terminate()
+        a.process.send_signal(signal.SIGCONT)
+        if event := responder.read_event():
+            responder.call("reply", b"", question=event[0]["question"])
+        self.assertEqual(self.result(caller), "ok" if event else "leaving")
 
     def test_a_responder_learns_the_user_and_the_roles_of_its_caller(self):
         a, b = self.network_of("a", "b")
