@@ -1,4 +1,4 @@
-"""Three tiers of services on four hosts take a steady load, while all is restarted as docs/operate/MAINTENANCE.md says."""
+"""Three tiers of services on four hosts take a steady load, while everything is restarted as the manual says."""
 import json
 import pathlib
 import sys
