@@ -117,7 +117,7 @@ std::string hint_from_values(const CLI::App& command, const std::string& word) {
     return "";
 }
 
-// For an option of a neighbouring command, such as --attempts for `queue create`.
+// For an option of a neighbouring command, such as --since for `queue set`.
 std::string hint_from_siblings(const CLI::App& command, const std::string& option) {
     const CLI::App* const parent = command.get_parent();
     if (parent == nullptr || parent->get_parent() == nullptr) return "";

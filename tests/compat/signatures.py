@@ -1,6 +1,7 @@
 """What programs may call in the Python module hearsay, as text: to record it and to compare with it."""
 import dataclasses
 import inspect
+import re
 
 PROTOCOLS = ("__enter__", "__exit__", "__iter__", "__aenter__", "__aexit__", "__aiter__")
 
@@ -39,7 +40,7 @@ def offered_by(module):
 
 def signature_of(text):
     names = {}
-    text = text.replace("<factory>", "...")  # how a dataclass shows a default_factory
+    text = re.sub(r"<[^>]*>", "...", text)  # how a default_factory of a dataclass, or a member of an enum, is shown
     exec(f"def function{text}: pass", names)  # golden text of our own
     return inspect.signature(names["function"])
 

@@ -57,7 +57,7 @@ class ShortLines(Case):
                                          "short": key_of(self.a)[:16], "name": "a", "label": "a"})
             question, payload = self.responder.read()
             self.assertEqual(list(question),
-                             ["event", "question", "topic", "peer", "created", "timeout", "headers", "size"])
+                             ["event", "question", "topic", "peer", "created", "timeout", "user", "headers", "size"])
             self.assertEqual((question["peer"], question["headers"], payload),
                              (asker["peer"], {"n": str(number)}, b"?"))
             send(self.responder, b"42", op="reply", id=number, question=question["question"], headers={"k": "v"})

@@ -121,9 +121,11 @@ class Stalled(JobsCase):
         publish(a, [1], topic="orders", lifetime=300)
         self.assertEqual(stalled(a), [])
         self.calendar.skip(hours=3 / 60)
-        self.assertIn("less than half of its lifetime left", eventually(lambda: stalled(a), "the finding")[0])
-        self.assertEqual([each.get("advice") for each in a.call("status")["findings"]
-                          if each["code"] == "stalled_subscription"], [True])
+        # One look, since the finding goes for a moment when the daemon notices the skipped time and catches up.
+        (finding,) = eventually(lambda: [each for each in a.call("status")["findings"]
+                                         if each["code"] == "stalled_subscription"], "the finding")
+        self.assertIn("less than half of its lifetime left", finding["text"])
+        self.assertTrue(finding["advice"])
         self.assertEqual(a.command("subscribe", "orders", "--follow=billing", "--count", "1", "--raw").stdout, "1")
         self.assertEqual(stalled(a), [])
 

@@ -214,7 +214,8 @@ class Synced(RunCase):
                 job = api.call("publish", b"x", topic="jobs", delay=DAY)["message"]
             api.call("publish", b"x", topic="jobs")
             self.assertEqual(len(api.call("queue.jobs", queue="work")["jobs"]), 2)
-            for op, keys in (("retry", {"messages": [job]}), ("cancel", {"messages": [job]}), ("purge", {})):
+            for op, keys in (("retry", {"messages": [job], "now": True}), ("cancel", {"messages": [job]}),
+                             ("purge", {})):
                 with self.promise(disk, op, logs[0]):
                     self.assertEqual(api.call(f"queue.{op}", queue="work", **keys)["count"], 1)
             for op, keys in (("set", {"attempts": 3}), ("pause", {}), ("resume", {})):

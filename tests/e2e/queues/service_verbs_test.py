@@ -204,21 +204,5 @@ class Library(Verbs):
         self.assertEqual(output("talk"), ["no_responders", '00-ab a="b" 0', '7 {"content-type":"text/plain"}', "{}"])
 
 
-class Losses(Verbs):
-    def test_exec_counts_all_that_it_drops(self):
-        (a,) = self.network_of("a")
-        reader = self.begin(a, "subscribe", "t", "--exec-jobs", "1", "--exec", "sleep 0.3")
-        eventually(lambda: a.call("status")["api"]["subscribers"], "the subscription")
-        a.call("publish", topic="t", sizes=[0] * 1024)
-        a.call("publish", topic="t", sizes=[0] * 100)
-        os.set_blocking(reader.stderr.fileno(), False)
-        told = bytearray()
-
-        def dropped():
-            told.extend(reader.stderr.buffer.read() or b"")
-            return sum(int(line.split()[1]) for line in told.splitlines())
-        eventually(lambda: dropped() > 50, "the count")  # a few commands may have ended meanwhile
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -192,6 +192,7 @@ TEST_CASE("a message says whether it is out of order") {
 TEST_CASE("a value is text or nothing") {
     FakeDaemon daemon([&](FakeConnection& connection) {
         api::Values found;
+        found.is_complete = true;
         for (const char* const text : {"1", "2"}) found.values.emplace_back().text = text;
         const std::string reply = api::to_json(found);
         connection.answer(connection.line(), R"("ok":true,)" + reply.substr(1, reply.size() - 2));
