@@ -667,6 +667,9 @@ bool Runner::is_next_ours(Rule& rule) {
     if (next.failures > 0) return true;  // this host has taken it before
     const Claim verdict = rule.bids->claim(next.id, platform::Span(next.lifetime_ms));
     if (verdict != Claim::theirs) return verdict == Claim::ours;
+    // A replay must not depend on the other host's claim, which a ban of that host takes away.
+    journal_.refuse(next.id, rule.handler.name, unix_ms(),
+                    next.is_kept() ? next.remembered_ms() : next.lifetime_ms);
     finish(*take_next(rule), &rule);
     has_news_ = true;
     next_start_ = 0ms;

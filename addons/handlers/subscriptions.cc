@@ -6,6 +6,7 @@
 #include "addons/duties/duty.h"
 #include "api/clients.h"
 #include "api/names.h"
+#include "config/text/glob.h"
 #include "config/text/timestamp.h"
 #include "os/atomic_file.h"
 #include "os/service_log.h"
@@ -33,6 +34,26 @@ bool is_just_before(const hearsay_item& message, std::uint64_t began_ms) {
            created_ms + 2 * kRequestTimeoutMs > began_ms;
 }
 
+// Whether only a later pattern of the handler would have taken the message.
+bool predates_topic(const hearsay_item& message, const std::string& former_topic,
+                    std::uint64_t changed_ms) {
+    const std::uint64_t doubt_ms = message.hops == 0 ? 0 : 2 * kRequestTimeoutMs;
+    return !former_topic.empty() && !config::glob_matches(former_topic, message.topic) &&
+           config::parse_timestamp(message.created).value_or(0) + doubt_ms < changed_ms;
+}
+
+std::string command_of(const Rule& rule) {
+    const Json words = rule.handler.run;
+    return std::to_string(duties::lot_of(words.dump(-1, ' ', false, Json::error_handler_t::replace),
+                                         rule.handler.user));
+}
+
+std::uint64_t waiting_since_ms(const Rule& rule) {
+    if (rule.waiting.empty()) return unix_ms();
+    const auto waited = Clock::now() - rule.waiting.front()->arrived;
+    return unix_ms() - static_cast<std::uint64_t>(waited / std::chrono::milliseconds(1));
+}
+
 }  // namespace
 
 Subscriptions::Subscriptions(std::string socket, const std::string& state)
@@ -44,6 +65,9 @@ Subscriptions::Subscriptions(std::string socket, const std::string& state)
                                       .handler = one.at("handler"),
                                       .topic = one.at("topic"),
                                       .began_ms = one.at("began_ms"),
+                                      .command = one.value("command", ""),
+                                      .former_topic = one.value("former_topic", ""),
+                                      .changed_ms = one.value("changed_ms", std::uint64_t{0}),
                                       .is_replaying = one.at("name") == ""});
     } catch (const Json::exception&) {  // add() starts each handler where its file came into force
     }
@@ -56,34 +80,60 @@ void Subscriptions::update(std::list<Rule>& rules) {
         std::ranges::any_of(rules, [](const Rule& rule) { return rule.since_ms == 0; }) &&
         std::ranges::none_of(rules, [](const Rule& rule) { return rule.handler.takes_orders; }))
         subscriptions_.push_back({api::kHandlersReader, "", api::kRunTopic});
+    if (is_first) find_handlers(rules);
     for (Subscription& each : subscriptions_) {
         if (each.rule == nullptr) continue;
-        if (!subscribes(*each.rule) || each.rule->handler.topic != each.topic) each.rule = nullptr;
-        if (each.rule == nullptr || each.rule->handler.ordered != each.is_ordered) close(each);
-    }
-    const auto lacks_one = [&](const Rule& rule) {
-        return subscribes(rule) &&
-               std::ranges::count(subscriptions_, &rule, &Subscription::rule) == 0;
-    };
-    // A file may have been renamed or rearranged while the service was stopped.
-    for (const bool needs_same_name : {true, false})
-        for (Subscription& each : subscriptions_)
-            for (Rule& rule : rules)
-                if (is_first && each.rule == nullptr && each.topic == rule.handler.topic &&
-                    (!needs_same_name || each.handler == rule.handler.name) && lacks_one(rule))
-                    each.rule = &rule;
-    for (Rule& rule : rules)
-        if (lacks_one(rule)) add(rule);
-    // The journal knows runs by their handler's name, so a replay must not reach behind a new name.
-    for (Subscription& each : subscriptions_)
-        if (each.rule != nullptr && each.handler != each.rule->handler.name) {
-            each.handler = each.rule->handler.name;
-            each.began_ms = is_first ? each.rule->began_ms : unix_ms();
+        if (!subscribes(*each.rule)) {
+            each.rule = nullptr;
+            close(each);
+            continue;
         }
+        const config::Handler& handler = each.rule->handler;
+        each.command = command_of(*each.rule);
+        // The journal knows runs by their handler's name, so a replay must not reach behind a new
+        // name.
+        if (std::exchange(each.handler, handler.name) != handler.name)
+            each.began_ms = is_first ? each.rule->began_ms : waiting_since_ms(*each.rule);
+        if (handler.ordered != each.is_ordered) close(each);
+        if (handler.topic != each.topic) follow_topic(each);
+    }
+    for (Rule& rule : rules)
+        if (lacks_subscription(rule)) add(rule);
     save();
 }
 
-void Subscriptions::add(Rule& rule) {
+bool Subscriptions::lacks_subscription(const Rule& rule) const {
+    return subscribes(rule) && std::ranges::count(subscriptions_, &rule, &Subscription::rule) == 0;
+}
+
+// A file may have been renamed, rearranged or edited while the service was stopped. So a handler is
+// known by two of its command, name and topic, or else by its topic.
+void Subscriptions::find_handlers(std::list<Rule>& rules) {
+    const auto likeness = [](const Subscription& each, const Rule& rule) {
+        return (each.topic == rule.handler.topic ? 3 : 0) +
+               (each.command == command_of(rule) ? 2 : 0) +
+               (each.handler == rule.handler.name ? 1 : 0);
+    };
+    for (int wanted = 6; wanted >= 3; --wanted)
+        for (Subscription& each : subscriptions_)
+            for (Rule& rule : rules)
+                if (each.rule == nullptr && likeness(each, rule) == wanted &&
+                    lacks_subscription(rule))
+                    each.rule = &rule;
+}
+
+// A position is that of one pattern. A new subscription replays what still waits of the former one,
+// and the journal keeps it from repeating a run.
+void Subscriptions::follow_topic(Subscription& subscription) {
+    Rule& rule = *std::exchange(subscription.rule, nullptr);
+    close(subscription);
+    Subscription& heir = add(rule);
+    heir.former_topic = subscription.topic;
+    heir.changed_ms = heir.began_ms;
+    heir.began_ms = std::min(heir.began_ms, subscription.began_ms);
+}
+
+Subscriptions::Subscription& Subscriptions::add(Rule& rule) {
     const config::Handler& handler = rule.handler;
     const auto durable = std::ranges::count_if(subscriptions_, [](const Subscription& each) {
         return each.rule != nullptr && !each.name.empty();
@@ -91,8 +141,13 @@ void Subscriptions::add(Rule& rule) {
     const std::uint64_t number =
         duties::lot_of(handler.name + handler.topic, std::to_string(rule.began_ms));
     const std::string name = std::string(api::kHandlersReader) + "." + std::to_string(number);
-    subscriptions_.push_back({static_cast<std::size_t>(durable) < kDurableMax ? name : "",
-                              handler.name, handler.topic, rule.began_ms, &rule});
+    subscriptions_.push_back({.name = static_cast<std::size_t>(durable) < kDurableMax ? name : "",
+                              .handler = handler.name,
+                              .topic = handler.topic,
+                              .began_ms = rule.began_ms,
+                              .command = command_of(rule),
+                              .rule = &rule});
+    return subscriptions_.back();
 }
 
 void Subscriptions::save() {
@@ -101,7 +156,10 @@ void Subscriptions::save() {
         all.push_back({{"name", each.name},
                        {"handler", each.handler},
                        {"topic", each.topic},
-                       {"began_ms", each.began_ms}});
+                       {"began_ms", each.began_ms},
+                       {"command", each.command},
+                       {"former_topic", each.former_topic},
+                       {"changed_ms", each.changed_ms}});
     const std::string text = all.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
     if (std::exchange(saved_, text) == text) return;
     if (const auto error = os::replace_file(file_, text, 0600, os::Durability::synced))
@@ -186,8 +244,9 @@ void Subscriptions::read(Subscription& subscription, const Take& take) const {
         subscription.has_more = item.has_value();
         if (!item) return;
         const bool is_message = item->kind == HEARSAY_MESSAGE;
-        if (is_message && subscription.is_replaying &&
-            is_just_before(*item, subscription.began_ms)) {
+        if (is_message &&
+            ((subscription.is_replaying && is_just_before(*item, subscription.began_ms)) ||
+             predates_topic(*item, subscription.former_topic, subscription.changed_ms))) {
             hearsay_confirm(subscription.client.get(), item->id);
         } else if (is_message || !subscription.is_replaying || item->missed > 0) {
             subscription.is_replaying &= !is_message;

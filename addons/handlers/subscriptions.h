@@ -43,6 +43,10 @@ private:
         std::string handler;
         std::string topic;
         std::uint64_t began_ms = 0;
+        std::string command = {};  // a hash, by which a handler is known after a rename
+        // The handler's pattern until `changed_ms`, which decides about the messages before then.
+        std::string former_topic = {};
+        std::uint64_t changed_ms = 0;
         Rule* rule = nullptr;  // null: its handler has gone, and its name is to be released
         client::Client client = {};
         std::optional<Clock::time_point> open_at = Clock::now();  // none: it is open
@@ -52,7 +56,10 @@ private:
         std::string problem = {};  // that was logged last
     };
 
-    void add(Rule& rule);
+    void find_handlers(std::list<Rule>& rules);
+    bool lacks_subscription(const Rule& rule) const;
+    Subscription& add(Rule& rule);
+    void follow_topic(Subscription& subscription);
     void save();
     void open(Subscription& subscription);
     void release(Subscription& subscription);

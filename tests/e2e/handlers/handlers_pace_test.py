@@ -79,6 +79,15 @@ class Positions(HandlersCase):
     def test_a_file_that_was_renamed_meanwhile_keeps_its_position(self):
         self.restart_after(lambda handlers: (handlers.files / "job.toml").rename(handlers.files / "renamed.toml"))
 
+    def test_a_pattern_that_was_widened_meanwhile_keeps_what_waits(self):
+        self.restart_after(lambda handlers: handlers.write("job", NUMBER + "echo $n >> $OUT", topic="t*"))
+
+    def test_a_new_table_above_a_handler_does_not_take_its_position(self):
+        def insert(handlers):
+            text = (handlers.files / "job.toml").read_text()
+            handlers.write_file("job", re.sub(r"run = .*", 'run = ["/bin/true"]', text) + text)
+        self.restart_after(insert)
+
     def test_a_state_without_positions_misses_and_repeats_nothing(self):
         self.restart_after(lambda handlers: (handlers.daemon.folder / "runs/subscriptions").unlink())
 
