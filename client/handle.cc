@@ -809,7 +809,8 @@ void hearsay_client::note_answer(std::string_view line) {
         note_warnings(line);
         // The program would otherwise wait for ever, for what it will not get.
         const std::string code = hearsay::text_at(json_member(line, "error"), "code");
-        if (hearsay::client::is_denial(code) || code == "bad_request") refusal = line;
+        if (hearsay::client::is_denial(code) || code == "bad_request" || code == "no_role")
+            refusal = line;
     }
     if (request == std::to_string(watch_request)) return note_watch_answer(line);
     if (request != std::to_string(listening_request)) return;

@@ -46,6 +46,14 @@ class Calls(HandlersCase):
                              (1, "", "hearsay: a says error NOT_FOUND: no\n"))
         self.assertEqual(self.answer_of(a, "exec", "66")["headers"], {"why": "told"})
 
+    def test_a_responder_that_an_acl_shuts_out_does_not_run_on_unheard(self):
+        (a,) = self.network_of("a")
+        responder = self.begin(a, "answer", "pay", "--exec", "true")
+        self.await_responder(a, "pay")
+        self.assertEqual(a.command("network", "allow", "--answer", "pay", "payments").returncode, 0)
+        self.assertIn("may not answer pay", responder.communicate(timeout=PATIENCE)[1])
+        self.assertEqual(responder.returncode, 1)
+
     def test_error_is_sent_although_the_headers_leave_no_room_for_its_code(self):
         (a,) = self.network_of("a")
         self.begin(a, "answer", "full", *(f"--header=h{number}=1" for number in range(16)), "--exec", "sh", "-c", EXITS)
