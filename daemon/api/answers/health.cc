@@ -43,8 +43,12 @@ std::vector<Finding> all_findings(const ApiCall& to, const NodeFacts& facts,
     if (context.use.crowd) findings.push_back(*context.use.crowd);
     for (Finding& finding : find_program_problems(context.use.troubled_programs(to.caller)))
         add(std::move(finding));
-    for (Finding& finding : find_call_problems(context.use.calls(to.caller)))
-        add(std::move(finding));
+    // `check` prints only the first finding, so an outage goes ahead of the other notices.
+    const std::vector<Finding> outages = find_call_problems(context.use.calls(to.caller));
+    findings.insert(
+        std::ranges::find_if(findings,
+                             [](const Finding& one) { return one.severity >= Severity::notice; }),
+        outages.begin(), outages.end());
     for (Finding& finding : find_unenforced_acls(facts)) add(std::move(finding));
     if (has_draining_tag(context.target.tags())) add(draining_finding());
     if (context.use.memory) findings.push_back(*context.use.memory);

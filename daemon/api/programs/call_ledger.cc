@@ -31,9 +31,7 @@ const std::string& CallLedger::note(const std::string& caller, const WorkEnd& en
     service.was_served |= end.outcome == WorkEnd::Outcome::done;
     service.recent.add(end.has_failed(), end.at);
     if (end.has_failed()) service.failed_topic = end.topic;
-    if (end.outcome == WorkEnd::Outcome::done && service.absence &&
-        service.absence->topic == end.topic)
-        service.absence.reset();
+    if (end.outcome == WorkEnd::Outcome::done) service.absence.reset();
     return name;
 }
 
@@ -52,8 +50,10 @@ const std::string& CallLedger::note_no_responder(std::string_view topic,
 void CallLedger::end_absences(Instant now) {
     for (auto& [name, service] : services_)
         if (const std::optional<Absence>& absence = service.absence;
-            absence && (now - absence->last > RecentOutcomes::kCountFor ||
-                        has_responder_(absence->topic, absence->words)))
+            absence &&
+            (now - absence->last > (may_be_mistyped(service) ? RecentOutcomes::kEndedCountFor
+                                                             : RecentOutcomes::kCountFor) ||
+             has_responder_(absence->topic, absence->words)))
             service.absence.reset();
 }
 
@@ -66,11 +66,17 @@ void CallLedger::keep_house(Instant now) {
     });
 }
 
-// A topic that has never been answered may be a typing mistake, so it takes more than one call.
+// A topic that has never been answered may be a typing mistake, and so may a selection of hosts.
+// Such an absence takes more than one call, and ends sooner.
+bool CallLedger::may_be_mistyped(const Service& service) {
+    const SelectionWords& words = service.absence->words;
+    return !service.was_served || !words.to.empty() || !words.where.empty();
+}
+
 bool CallLedger::is_absent(const Service& service, Instant now) {
     const std::optional<Absence>& absence = service.absence;
     return absence && now - absence->since >= kAbsentAfter &&
-           (service.was_served || absence->failed_calls >= RecentOutcomes::kFailuresMin ||
+           (!may_be_mistyped(service) || absence->failed_calls >= RecentOutcomes::kFailuresMin ||
             absence->last - absence->since >= kAbsentAfter);
 }
 

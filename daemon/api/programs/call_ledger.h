@@ -48,6 +48,8 @@ private:
 
     Services::value_type& find_service(std::string_view pattern, std::string_view topic);
     void end_absences(Instant now);
+    // Precondition: the service has an absence.
+    static bool may_be_mistyped(const Service& service);
     static bool is_absent(const Service& service, Instant now);
 
     HasResponder has_responder_;

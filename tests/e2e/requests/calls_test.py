@@ -189,6 +189,15 @@ class Outages(CallsCase):
         responder.call("answer", topics=["pay/*"])
         eventually(lambda: a.command("check").returncode == 0, "the finding to end without a further call")
 
+    def test_one_call_to_a_host_without_the_service_is_no_outage(self):
+        a, b = self.network_of("a", "b")
+        caller, responder = self.connect(a, short=True), self.responder(b, a, "price/*")
+        self.call(caller, [responder], topic="price/1")
+        self.assertEqual(a.command("ask", "--one", "price/2", "--to", "a").returncode, 1)
+        self.send(self.connect(a), wait_for_responder=True)  # its finding shows that enough time has passed
+        eventually(lambda: "calls_unanswered" in findings(a), "the finding of the later call")
+        self.assertNotIn("price/", a.command("check").stdout + str(a.call("status")["findings"]))
+
     def test_a_call_that_is_still_waiting_shows_the_outage(self):
         (a,) = self.network_of("a")
         self.send(self.connect(a), wait_for_responder=True)

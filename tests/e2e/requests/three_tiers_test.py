@@ -116,7 +116,8 @@ class ThreeTiers(Case):
                     bool(firing), '"no_responder"' in json.dumps(webs[3].state()["programs"])]
         self.assertEqual(named(), [False] * 3)
         services[d, "pay"].stop()
-        eventually(lambda: time.sleep(0.5) or all(named()), "check, the alert and the console to name it", 30)
+        for index, where in enumerate(("check", "the alert", "the console")):
+            eventually(lambda at=index: time.sleep(0.5) or named()[at], f"{where} to name it", 30 if index == 0 else 10)
         self.service(d, "pay")
         eventually(lambda: time.sleep(0.5) or not any(named()), "all three to end")
         self.let_calls_pass(load)
