@@ -79,6 +79,7 @@ def tests_of(old: Build, new: Build, not_run: set[str]) -> list[Job]:
         environment = {name: moved(value) for name, value in test.environment.items()}
         return dataclasses.replace(
             test, name=test.name + suffix, command=[moved(word) for word in test.command], folder=moved(test.folder),
+            timeout=2 * test.timeout,  # it only ends a hang, and three ways of the libraries' tests run side by side
             labels=test.labels | {"tests"} | ({ONLY_WITH_ALL} if "slow" in test.labels else set()),
             environment={**environment, "HEARSAY_LIBRARY": str(library.library.resolve())})
 

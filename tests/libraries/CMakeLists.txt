@@ -22,6 +22,8 @@ if(TARGET hearsay_protobuf_classes)
     DEPENDS "${PROJECT_SOURCE_DIR}/examples/prices/prices.proto" VERBATIM)
   add_custom_target(prices_header DEPENDS "${CMAKE_BINARY_DIR}/generated/prices.pb.h")
 endif()
+# With an empty cache they compile Go's standard library several times, and grpc-go, beside other tests.
+set_tests_properties(libraries_native libraries_grpc PROPERTIES TIMEOUT 1500)
 hearsay_script(libraries_recall "libraries;later" recall_test.py Daemon Libraries Commands)
 hearsay_script(libraries_recall_celery "libraries;later" recall_test.py Celery)
 hearsay_script(libraries_hung_workers "libraries;later" hung_workers_test.py InQueue Celery)

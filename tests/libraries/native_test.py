@@ -54,7 +54,7 @@ class Native(unittest.TestCase):
         """What a shell prints in a clean home. Go, git and npm cannot leave this machine."""
         done = subprocess.run(
             ["sh", "-ec", lines.replace("/path/to/hearsay", str(self.repository))], cwd=self.home, text=True,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=300, errors="replace",
+            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=900, errors="replace",
             env={"HOME": self.home, "PATH": os.environ["PATH"], "HEARSAYD": HEARSAYD, "GOPROXY": "off",
                  "GOFLAGS": "-modcacherw", "GOCACHE": GO_CACHE, "npm_config_offline": "true",
                  "https_proxy": f"http://127.0.0.1:{self.closed_port.getsockname()[1]}",

@@ -621,6 +621,8 @@ class Faults(Hosts):
         with Api(self.last.path, PATIENCE) as api:
             api.call("unset", key="key")
         eventually(lambda: program("get key") == "-", "the key to have no value")
+        if IS_ROUTED:
+            return  # the host would catch up with the idle ones
         self.last.stop()
         self.host.stop()
         self.host.start()

@@ -177,7 +177,7 @@ class Gate(GateCase):
     def send(self, sealed, is_heard):
         keys = {"to": [key_of(self.receiver)], "sealed": True} if sealed else {}
         sender = self.enterContext(self.sender.api())
-        more = {"kept": {"lifetime": DAY}, "listing": {"delay": 3600},
+        more = {"kept": {"lifetime": DAY}, "listing": {"delay": 1800, "lifetime": 3600},
                 "request": {"lifetime": None, "timeout": 600, "to": ["receiver"]}}
         for way in ("request", "live", "replayed", "durable", "kept", "routed", "group", "queue", "listing", "error"):
             request = {"op": "ask" if way == "request" else "publish", "topic": f"t/{way}", "lifetime": 600,

@@ -227,7 +227,7 @@ class Synced(RunCase):
             with self.promise(disk, "queue.release", "alpha/state/values"):
                 api.call("queue.release", queue="work", member="beta")
             with self.promise(disk, "queue.delete", "alpha/state/queues"):
-                api.call("queue.delete", queue="work")
+                api.call("queue.delete", queue="work", force=True)
             self.assertFalse({a.process.pid, b.process.pid} & {thread for thread, _ in disk.read().syncs})
 
     def test_a_new_secret_is_on_disk_before_its_host_says_that_it_has_it(self):
