@@ -129,8 +129,22 @@ void Board::mark_superseded(const std::string& key, std::uint64_t until_ms, Now 
     const bool is_news = known == nullptr ? table_.count_of(core_.self_id) < kRecordsMax
                                           : known->says.since_ms < until_ms;
     if (!is_news || keeping_.refuse_own(marker)) return;
+    const bool is_recent =
+        known != nullptr && known->says.version + whole_ms(kMarkerPause) > now.wall.ms;
+    std::uint64_t& unsigned_until_ms = unsigned_markers_[key];
+    unsigned_until_ms = std::max(unsigned_until_ms, until_ms);
+    if (!is_recent) return sign_marker(key, now);
+    markers_at_ = earliest(now.monotonic + kMarkerPause, markers_at_);
+    sign_at_ = earliest(*markers_at_, sign_at_);
+}
+
+void Board::sign_marker(const std::string& key, Now now) {
+    const auto due = unsigned_markers_.extract(key);
+    if (due.empty()) return;
     const std::uint64_t renewed_until_ms = now.wall.ms + whole_ms(kMarkerLifetime);
-    say({core_.self_id, marker, key, 0, until_ms, renewed_until_ms, false, false}, now);
+    say({core_.self_id, marker_key_of(due.key()), due.key(), 0, due.mapped(), renewed_until_ms,
+         false, false},
+        now);
 }
 
 // Markers without a value give way to new keys and routes, which need the records more.
@@ -149,6 +163,7 @@ std::optional<Refusal> Board::unset(const std::string& key, Now now) {
         return refusals::kClockSkewedForValue;
     ordered_.insert(key);
     say(unsetting(known->says, now.wall), now);
+    sign_marker(key, now);
     return std::nullopt;
 }
 
@@ -238,7 +253,11 @@ void Board::end_listening(Now now) {
 
 // Before anybody forgets it, when its time is over, or when its version is of a wrong clock.
 void Board::sign_again(Now now) {
-    sign_at_.reset();
+    if (markers_at_ && *markers_at_ <= now.monotonic) {
+        markers_at_.reset();
+        while (!unsigned_markers_.empty()) sign_marker(unsigned_markers_.begin()->first, now);
+    }
+    sign_at_ = markers_at_;
     const bool is_clock_right = can_listen();
     for (const SignedValue* value : table_.of(core_.self_id)) {
         const Value& says = value->says;

@@ -103,6 +103,7 @@ private:
     std::uint64_t supersede_others(const std::string& key, Now now);
     void yield_to(const Value& record, Now now);
     void mark_superseded(const std::string& key, std::uint64_t until_ms, Now now);
+    void sign_marker(const std::string& key, Now now);
     void say(Value value, Now now);
     void sign(Value value, std::uint64_t version, Now now);
     bool can_listen() const;
@@ -136,6 +137,9 @@ private:
     std::optional<Instant> sweep_at_;    // what nobody signs any more
     std::set<std::string> ordered_;      // keys that were set or unset here since the start
     std::set<std::string> daemon_keys_;  // ValueOrder::is_of_daemon
+    // The markers that wait for the end of kMarkerPause: by key, up to when values are superseded.
+    std::map<std::string, std::uint64_t> unsigned_markers_;
+    std::optional<Instant> markers_at_;
     Places routing_news_;
     bool has_listened_ = false;
     bool is_listening_ = false;

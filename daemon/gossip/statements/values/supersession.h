@@ -16,6 +16,10 @@ namespace hearsay::gossip {
 // the old value's host, and equals the longest lifetime of a durable message.
 inline constexpr std::chrono::days kMarkerLifetime{30};
 
+// A host changes its marker of one key at most this often. Otherwise a key that many hosts keep
+// setting would cost three signed records for each set.
+inline constexpr std::chrono::seconds kMarkerPause{10};
+
 // False for a held value, since its program still vouches for it.
 bool can_be_superseded(const Value& value);
 
