@@ -68,7 +68,7 @@ Subscriptions::Subscriptions(std::string socket, const std::string& state)
                                       .command = one.value("command", ""),
                                       .former_topic = one.value("former_topic", ""),
                                       .changed_ms = one.value("changed_ms", std::uint64_t{0}),
-                                      .is_replaying = one.at("name") == ""});
+                                      .is_replaying = one.value("name", "").empty()});
     } catch (const Json::exception&) {  // add() starts each handler where its file came into force
     }
 }

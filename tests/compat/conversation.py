@@ -18,6 +18,7 @@ field aside, and $NAME in a later step is what was kept; $beta is the address of
 can have "meanwhile" too.
 """
 import contextlib
+import copy
 import json
 import pathlib
 import re
@@ -224,7 +225,7 @@ class Conversation:
         return answer
 
 
-def broken_answers(recorded):
+def broken_answers(recorded, is_upgraded=True):
     """What the daemon and command of the harness no longer answer of a recorded conversation."""
     found = []
 
@@ -237,8 +238,9 @@ def broken_answers(recorded):
             fields = {path: kinds for path, kinds in recorded["answers"][name].items()
                       if path.removeprefix("json[].config.") not in IGNORED_KEYS}
             found.extend(f"{name}: {what}" for what in broken(fields, answer))
-    for request in (step["ask"] for step in recorded["steps"] if "ask" in step):
+    steps = copy.deepcopy(recorded["steps"])
+    for request in (step["ask"] for step in steps if "ask" in step and is_upgraded):
         request.update(ADDED_KEYS.get(request.get("op"), {}))
-    conversation = Conversation(recorded["steps"])
+    conversation = Conversation(steps)
     conversation.run(compare)
     return [each for each in found if not each.startswith(CHANGED_ANSWERS)]

@@ -107,7 +107,7 @@ def commands(old: Build, new: Build) -> str:
     for daemon, command, what in ((new, old, "the old command at the new daemon"),
                                   (old, new, "the new command at the old daemon")):
         harness.HEARSAYD, harness.HEARSAY = str(daemon.daemon), str(command.command)
-        missing = broken_answers(recorded)
+        missing = broken_answers(recorded, is_upgraded=daemon is new)
         assert not missing, f"{what}:\n  " + "\n  ".join(missing)
     return "old command at the new daemon, new command at the old one: every field was there"
 
