@@ -326,7 +326,8 @@ class Kombu(Case):
         queue = self.connect(prefix="shop").SimpleQueue("q")
         self.client.delete_queue("shop.q")
         queue.consumer.consume()
-        self.assertEqual([(each["name"], each["workers"]) for each in self.client.queues()], [("shop.q", 1)])
+        eventually(lambda: [(each["name"], each["workers"]) for each in self.client.queues()] == [("shop.q", 1)],
+                   "the queue with its worker")
 
     def test_only_the_queues_of_python_socketio_end_with_their_readers(self):
         def declare(name):  # as its KombuManager does
