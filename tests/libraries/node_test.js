@@ -350,6 +350,7 @@ withHosts("an option is honoured or refused", 1, async (client, alpha) => {
     unset: (options) => client.unset("k", options),
     hold: (options) => client.hold("k", "v", options),
     values: (options) => client.values("*", options),
+    get: (options) => client.get("k", options),
     watch: (options) => client.watch("*", options),
     members: (options) => client.members(options),
     call: (options) => client.call("ping", {}, options),
