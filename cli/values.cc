@@ -84,8 +84,8 @@ std::string date_text(const std::string& time) { return clock_text(time, "%F %T"
 // Leaves the value of each key that has one.
 void keep_current(std::vector<api::Value>& values) {
     std::erase_if(values, [](const api::Value& value) { return value.is_superseded; });
-    const auto older = std::ranges::unique(values, {}, &api::Value::key);
-    values.erase(older.begin(), older.end());
+    const auto same_key = [](const api::Value& a, const api::Value& b) { return a.key == b.key; };
+    values.erase(std::unique(values.begin(), values.end(), same_key), values.end());
 }
 
 // The listing is incomplete only if this host has not caught up in time.
@@ -95,7 +95,7 @@ api::Values read_values(Visit& visit, const std::vector<std::string>& keys) {
         const hearsay_code code = ask_until_synced(
             handle, operation_member<api::Values>() + R"(,"keys":)" + json_list_of(keys));
         if (code != HEARSAY_OK && handle.error_code != "not_synced")
-            throw Error(code, handle.error_text.c_str(), handle.error_code.c_str());
+            throw Error(code, handle.error_text.c_str(), handle.error_code);
         return read_reply<api::Values>(handle.reply);
     });
 }

@@ -39,7 +39,8 @@ const std::string& CallLedger::note_no_responder(std::string_view topic,
                                                  const SelectionWords& words, Instant now) {
     auto& [name, service] = find_service("", topic);
     service.used_at = now;
-    if (!service.absence) service.absence.emplace().since = now;
+    if (!service.absence)
+        service.absence = Absence{.topic = {}, .words = {}, .since = now, .last = now};
     service.absence->topic = topic;
     service.absence->words = words;
     service.absence->last = now;
