@@ -28,7 +28,7 @@ std::vector<Finding> find_unenforced_acls(const NodeFacts& facts) {
             return config::answered_pattern_in(rule.pattern).has_value();
         }))
         return {};
-    Labels labels = labels_of(facts.snapshot);
+    auto labels = labels_of(facts.snapshot);
     std::vector<std::string> hosts;
     for (const gossip::MemberSnapshot& member : facts.snapshot.members)
         if (!member.is_gone() && member.software.starts_with("hearsay 0.6."))
