@@ -115,14 +115,14 @@ class Runbook(Case):
 
     def test_a_responder_fails_every_request(self):
         culprit = self.plant("worker.js", "return PRICES", 'throw new Error("no database");\n  return PRICES')
-        said = self.trace("Why do requests fail?", saying("failing", "error"), [culprit.pid])
+        said = self.trace("Why do requests fail?", saying("responder", "failing", "error"), [culprit.pid])
         self.assertIn("orders-node", said)
         self.assertNotIn("no database", said)
         self.assertIn("no database", self.gamma.command("clients", "--local").stdout)
 
     def test_a_responder_hangs(self):
         culprit = self.plant("worker.js", "return PRICES", "return new Promise(() => {});\n  return PRICES")
-        self.trace("Why do requests fail?", saying("failing", "timeout"), [culprit.pid])
+        self.trace("Why do requests fail?", saying("responder", "failing", "timeout"), [culprit.pid])
 
     def test_a_responder_is_slow(self):
         culprit = self.plant("worker.js", "return PRICES", 'return sleep(2000, "3.50");\n  return PRICES')
