@@ -12,6 +12,7 @@ import platform
 import subprocess
 import sys
 import time
+import traceback
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 os.environ.setdefault("HEARSAY_BUILD", str(ROOT / "build/release"))
@@ -163,8 +164,8 @@ def main():
         print(f"\n{name}: {BENCHMARKS[name].__doc__.splitlines()[0].split(': ', 1)[1]}", flush=True)
         try:
             rows = run_one(name)
-        except (RuntimeError, WaitTimeout, OSError, subprocess.SubprocessError) as failure:
-            print(f"  FAILED: {failure}")
+        except (RuntimeError, WaitTimeout, OSError, subprocess.SubprocessError):
+            print(f"  FAILED: {traceback.format_exc()}")
             failures += 1
             continue
         getattr(BENCHMARKS[name], "print_table", print_table)(rows)

@@ -13,7 +13,7 @@ from support.lab import run
 from support.machine import OTHER_USERS, needs
 from support.serving import ZONE, Served, main, until
 
-UNPACKED = ROOT / "build/resolved"  # by tests/tools/unpack_resolved.py
+UNPACKED = ROOT / "build/resolved"  # by tests/tools/unpack_packages.py
 RESOLVED = os.environ.get("HEARSAY_RESOLVED") or str(
     next(UNPACKED.glob("**/lib/systemd/systemd-resolved"), "/lib/systemd/systemd-resolved"))
 WEB = f"web.{ZONE}"

@@ -409,11 +409,12 @@ class CloneOfAnotherUser(InFolder):
         self.assertEqual((code, said.splitlines()[-1]), (1, "not clean: flake8"))
 
 
-class UnpackResolved(InFolder):
+class UnpackPackages(InFolder):
     def unpack(self, apt_get):
         self.write("bin/apt-get", f"#!/bin/sh\n{apt_get}\n")
         (self.folder / "bin/apt-get").chmod(0o755)
-        return self.call(sys.executable, TOOLS / "unpack_resolved.py", PATH=f"{self.folder}/bin:{os.environ['PATH']}")
+        return self.call(sys.executable, TOOLS / "unpack_packages.py", "build/resolved", "small",
+                         PATH=f"{self.folder}/bin:{os.environ['PATH']}")
 
     def test_a_failed_download_is_reported_and_a_good_one_is_kept(self):
         code, said = self.unpack("echo E: Failed to fetch >&2; exit 100")

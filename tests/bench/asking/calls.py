@@ -42,7 +42,7 @@ from nats_mesh import NatsMesh
 from settings import daemons_in_turn
 from support import host, machine
 from support.api import connect
-from support.debian_go import DEBIAN_GO, GRPC, go_path, with_generated_code
+from support.debian_go import GRPC, go_path, with_generated_code
 from support.documents import ROOT
 from support.installed import npm_modules
 from support.lab import Lab
@@ -50,6 +50,7 @@ from support.waiting import eventually
 from systems import Hearsay
 
 DRIVERS = ROOT / "tests/bench/calls"
+NATS_GO = ROOT / "build/nats-go/usr/share/gocode"  # ./dev unpacks it
 NATS_JS = "nats@2.29.3"
 GRPC_ADDRESS = "127.0.99.1:50051"
 SCALE = times("SCALE", 1.0)
@@ -141,8 +142,10 @@ def start_systems(stack: contextlib.ExitStack, namespace: str) -> list[System]:
 def build_go(folder: pathlib.Path, tree: pathlib.Path | None) -> pathlib.Path:
     """Without modules, as Debian packages NATS's client for."""
     if not (folder / "driver").exists():
+        paths = go_path(folder, tree or ROOT)
+        paths["GOPATH"] += f":{NATS_GO}"
         subprocess.run(["go", "build", "-o", folder / "driver", "driver.go", "hearsay.go" if tree else "nats.go"],
-                       cwd=DRIVERS / "go", check=True, env={**os.environ, **go_path(folder, tree or ROOT)})
+                       cwd=DRIVERS / "go", check=True, env={**os.environ, **paths})
     return folder / "driver"
 
 
@@ -155,7 +158,7 @@ def build_grpc(folder: pathlib.Path, tree: pathlib.Path) -> pathlib.Path:
 def command_of(system: System, library: str) -> list[Any] | None:
     """It lacks the server's address. None: that client is not installed."""
     if library == "go":
-        is_there = system.tree or (DEBIAN_GO / "src/github.com/nats-io/nats.go").exists()
+        is_there = system.tree or NATS_GO.exists()
         return [build_go(system.servers.lab.folder / "go", system.tree)] if is_there else None
     if library == "grpc":
         tree = system.tree or ROOT

@@ -32,6 +32,7 @@ from support.waiting import eventually
 
 QUEUES = 12
 KEYS = 10_000
+PURGE_SECONDS = 120  # for a million jobs
 HAS_ONLY_KEYS = os.environ.get("HEARSAY_BENCH_KEYS") == "1"
 
 
@@ -176,7 +177,7 @@ def compare_keys(hosts: list[Any], plain: Connect) -> Iterator[Row]:
                        {"plain": 0, "10,000": KEYS, "one": 1}, 3)
     fill_one_key(keyed)
     yield from compare("new key", "ms", new_key_ms, {"hearsay": keyed}, 1)
-    with Api(hosts[0].socket) as api:
+    with Api(hosts[0].socket, timeout=PURGE_SECONDS) as api:
         eventually(lambda: not any(queue["workers"] for queue in api.call("queues")["queues"]), "the worker to go")
         api.call("queue.purge", queue="keyed")
         api.call("queue.delete", queue="keyed")
