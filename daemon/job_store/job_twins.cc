@@ -63,6 +63,11 @@ bool JobTwins::has_earlier(ByteView key, std::uint64_t batch, std::uint64_t inde
                             batch, index);
 }
 
+bool JobTwins::has_chosen(const crypto::Uid& key) {
+    return role_ != TwinRole::abstaining &&
+           database_.number("SELECT 1 FROM jobs WHERE key = ? AND version > 0", key.view());
+}
+
 bool JobTwins::admit(const JobBatch& batch, const StoredJob& job, std::uint64_t read_to) {
     // A twin on a former topic was published before the patterns changed, so it is the older.
     const auto former = std::ranges::find_if(job.former_keys, [&](const crypto::Uid& key) {

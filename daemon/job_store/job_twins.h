@@ -43,6 +43,8 @@ public:
     bool is_kept_back(bool has_key, std::uint64_t version) const;
     // Whether an open job with this key was stored before the given one.
     bool has_earlier(ByteView key, std::uint64_t batch, std::uint64_t index);
+    // False also while this database abstains, as its job may have been cancelled.
+    bool has_chosen(const crypto::Uid& key);
     // Returns whether a new job is to be stored, and drops the twin that it replaces. Workers may
     // have the jobs up to the place `read_to`.
     bool admit(const JobBatch& batch, const StoredJob& job, std::uint64_t read_to);

@@ -63,7 +63,11 @@ public:
     void make_keyed() override { lines_.create(); }
     Added add(const JobBatch& batch) override;
     bool is_twin(const JobBatch& batch, const StoredJob& job) override;
+    bool has_chosen_twin(const StoredJob& job) override { return twins_.has_chosen(*job.key); }
     void drop_twin(const JobId& id) override;
+    void end_twin(const BatchHead& head, std::uint32_t index) override {
+        merge_done(done_range_of(head, index, index, now_ms_));
+    }
     Chosen choose(const UndecidedJobs& jobs) override;
     bool has_undecided_after(std::uint64_t batch) override {
         return twins_.has_undecided_after(batch);
@@ -178,8 +182,8 @@ private:
     std::uint64_t max_jobs_ = kNever;
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;
-    std::uint64_t read_to_ = 0;          // the highest place that read() has passed
-    std::uint64_t last_undecided_ = 0;   // see StoreStatus
+    std::uint64_t read_to_ = 0;         // the highest place that read() has passed
+    std::uint64_t last_undecided_ = 0;  // see StoreStatus
     std::uint64_t last_choice_ = 0;
     std::uint64_t trimmed_at_revision_ = 0;
     std::uint64_t shrink_below_ = UINT64_MAX;  // pages in use, after it has failed

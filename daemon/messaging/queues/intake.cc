@@ -24,6 +24,13 @@ JobBatch with_bytes(JobBatch batch, const Bytes& bytes) {
 
 }  // namespace
 
+void OwnJobs::Waiting::note_chosen(const crypto::NodeId& holder,
+                                   const std::vector<JobId>& duplicates) {
+    for (std::size_t i = 1; i < duplicates.size(); ++i)
+        if (duplicates[i].uid == uid && duplicates[i] == duplicates[i - 1])
+            chosen_at[duplicates[i]].insert(holder);
+}
+
 void OwnJobs::expect(std::size_t size) {
     ++uncounted_jobs_;
     uncounted_bytes_ += size;
@@ -50,6 +57,7 @@ void OwnJobs::add(JobBatch batch, std::shared_ptr<const Bytes> bytes, bool is_ad
         if (waiting == waiting_.end()) return;
         waiting->is_here = stored && !stored->heads.empty();
         if (stored) {
+            waiting->note_chosen({}, stored->duplicates);
             waiting->duplicates_here = std::move(stored->duplicates);
             std::ranges::copy(stored->done_twins, std::back_inserter(waiting->duplicates_there));
         }
@@ -82,6 +90,7 @@ void OwnJobs::note_stored(const crypto::NodeId& holder, const StoredBatches& sto
             std::ranges::find_if(waiting_, [&](const Waiting& one) { return one.head.is(head); });
         if (waiting == waiting_.end()) continue;
         has_progress_ |= waiting->holders.insert(holder).second;
+        waiting->note_chosen(holder, stored.duplicates);
         for (const JobId& id : stored.duplicates)
             if (id.uid == waiting->uid) waiting->duplicates_there.push_back(id);
         if (!holders_.has_self) count(*waiting);
@@ -134,6 +143,22 @@ std::vector<JobId> OwnJobs::take_duplicates(Waiting& waiting) {
     return std::move(waiting.duplicates_there);
 }
 
+std::size_t OwnJobs::count_holders(const Waiting& waiting) const {
+    return waiting.holders.size() + (holders_.has_self && waiting.is_here == true ? 1 : 0);
+}
+
+// The flood may bring a duplicate to a holder only after that holder has cancelled its twin. So it
+// counts as done once its publisher is told. One holder's word is not enough for that, as it may
+// have missed an earlier cancellation. The flood brings no keyed job.
+void OwnJobs::end_duplicates(const Waiting& waiting, const std::vector<JobId>& duplicates) {
+    for (const auto& [id, holders] : waiting.chosen_at)
+        if (!waiting.has_lines && std::ranges::count(duplicates, id) > 0 &&
+            holders.size() >= std::max<std::size_t>(count_holders(waiting), 2))
+            database_.run([head = waiting.head,
+                           index = id.index](JobStore& store) { store.end_twin(head, index); },
+                          [](bool) {});
+}
+
 // A host that is no holder has stored its duplicates too, and drops them at the holders' word. It
 // would otherwise bring them again, perhaps after their twins have been cancelled.
 void OwnJobs::note_twin(const JobId& id) {
@@ -170,7 +195,9 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         const std::uint64_t copies = first.holders.size() + (stays_here ? 1 : 0);
         const Instant until = copies > 0 ? copy_due(first) : first.since + kFirstCopyWaitMax;
         const bool awaits_own = !first.is_here && (copies == 0 || !is_disk_stalled);
-        if (copies < 2 && now < until && (awaits_own || awaits_holder(first)))
+        const bool needs_more =
+            copies < 2 || (!first.chosen_at.empty() && count_holders(first) < 2);
+        if (needs_more && now < until && (awaits_own || awaits_holder(first)))
             return alarm.set(until);
         count(first);
         const OnStored on_stored = std::move(first.on_stored);
@@ -179,6 +206,7 @@ void OwnJobs::serve(Instant now, Alarm& alarm) {
         const bool is_unordered = first.has_lines && !is_settled(first);
         std::vector<JobId> duplicates = take_duplicates(first);
         drop_twins();
+        end_duplicates(first, duplicates);
         waiting_bytes_ -= first.size;
         waiting_.pop_front();
         const std::string problem =

@@ -74,6 +74,10 @@ private:
         std::set<crypto::NodeId> holders{};
         std::vector<JobId> duplicates_here{};
         std::vector<JobId> duplicates_there{};  // and those that need no holder's word
+        // The holders that have a chosen twin of each duplicate. The zero id stands for this host.
+        std::map<JobId, std::set<crypto::NodeId>> chosen_at{};
+
+        void note_chosen(const crypto::NodeId& holder, const std::vector<JobId>& duplicates);
     };
 
     void count(Waiting& waiting);
@@ -82,6 +86,8 @@ private:
     bool is_settled(const Waiting& waiting) const;
     bool awaits_settling(Waiting& waiting, Instant now, Alarm& alarm);
     std::vector<JobId> take_duplicates(Waiting& waiting);
+    std::size_t count_holders(const Waiting& waiting) const;
+    void end_duplicates(const Waiting& waiting, const std::vector<JobId>& duplicates);
     void note_twin(const JobId& id);
     void drop_twins();
 

@@ -191,11 +191,11 @@ struct StoreStatus {
     bool has_room = true;              // for new batches
     // The share of counts.bytes that belongs to jobs which are not done. The limit counts this.
     std::uint64_t open_bytes = 0;
-    std::uint64_t last_undecided = 0;  // no batch with a higher number has an undecided job
-    std::uint64_t last_choice = 0;     // the revision that has last chosen a job or freed an id
-    bool is_keyed = false;             // it has stored a keyed job, or make_keyed() was called
-    std::uint64_t highest_stamp = 0;   // no open job has a higher one
-    bool has_followers = false;        // some job waits behind another of its key
+    std::uint64_t last_undecided = 0;   // no batch with a higher number has an undecided job
+    std::uint64_t last_choice = 0;      // the revision that has last chosen a job or freed an id
+    bool is_keyed = false;              // it has stored a keyed job, or make_keyed() was called
+    std::uint64_t highest_stamp = 0;    // no open job has a higher one
+    bool has_followers = false;         // some job waits behind another of its key
     std::uint64_t last_open_batch = 0;  // the highest number of a batch with a job that is not done
 };
 
@@ -258,8 +258,12 @@ public:
     // After add(): whether another job has its key. It was then left out, unless the other job is
     // open and this database is TwinRole::abstaining.
     virtual bool is_twin(const JobBatch& batch, const StoredJob& job) = 0;
+    // After is_twin(): whether that other job has been chosen, so that this one cannot replace it.
+    virtual bool has_chosen_twin(const StoredJob& job) = 0;
     // Deletes a job for which the holders have a twin. It does not count as done.
     virtual void drop_twin(const JobId& id) = 0;
+    // Notes such a job as done, also if it is not here, so that no database takes it again.
+    virtual void end_twin(const BatchHead& head, std::uint32_t index) = 0;
     // Chooses the first few of these jobs, so that they can be handed out.
     virtual Chosen choose(const UndecidedJobs& jobs) = 0;
     // Whether a batch with a higher number has a job with an id that nobody has chosen yet.

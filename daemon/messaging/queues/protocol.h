@@ -59,8 +59,10 @@ struct SyncAck {
     // All that it has of the queue.
     std::uint64_t jobs = 0;
     std::uint64_t bytes = 0;
-    bool is_stopping = false;         // so a holder that stops must not rely on this one
-    std::vector<JobId> duplicates{};  // among the receiver's own jobs
+    bool is_stopping = false;  // so a holder that stops must not rely on this one
+    // Among the receiver's own jobs. One whose twin is chosen is listed twice in a row, since no
+    // field can follow the optional `order`.
+    std::vector<JobId> duplicates{};
     std::optional<AckOrder> order{};
 
     static void fields(auto& io, auto& self) {
@@ -108,8 +110,8 @@ struct JobCommand {
     std::uint64_t serial = 0;
     Verb verb{};
     JobQuery query{};
-    bool is_now = false;  // of a retry: also the jobs that wait for their next attempt
-    bool stops = false;   // of a cancellation: the workers of running jobs are told
+    bool is_now = false;   // of a retry: also the jobs that wait for their next attempt
+    bool stops = false;    // of a cancellation: the workers of running jobs are told
     std::string job_id{};  // of `find`: this id is also looked for on all topics
     // It stays with the host that asks, which keeps in it how many jobs have been changed so far.
     std::shared_ptr<std::uint64_t> progress{};

@@ -30,7 +30,8 @@ void StoredBatches::add(const JobBatch& batch, JobStore& store) {
     heads.push_back(batch.head);
     for (const StoredJob& job : batch.jobs) {
         if (!job.key || !store.is_twin(batch, job)) continue;
-        duplicates.push_back({batch.uid, job.index});
+        duplicates.insert(duplicates.end(), store.has_chosen_twin(job) ? 2 : 1,
+                          {batch.uid, job.index});
         if (!store.job_with_key(*job.key)) done_twins.push_back(duplicates.back());
     }
 }

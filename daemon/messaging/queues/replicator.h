@@ -9,7 +9,7 @@ namespace hearsay::host {
 // What a holder tells a publisher about its batches.
 struct StoredBatches {
     std::vector<BatchHead> heads{};
-    std::vector<JobId> duplicates{};
+    std::vector<JobId> duplicates{};  // as in SyncAck
     std::vector<JobId> done_twins{};  // those of them whose twin is done, which is final
 
     // To be called after `store` has taken the batch.

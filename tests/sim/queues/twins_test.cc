@@ -280,6 +280,40 @@ TEST_CASE("a duplicate of a cancelled job does not come back with the flood", "[
     CHECK(queue.work_off().empty());
 }
 
+TEST_CASE("a duplicate that reaches a holder only after its cancellation does not run",
+          "[sim][twins]") {
+    FreedId queue;
+    const std::size_t away = GENERATE(0U, 1U, 2U);
+    const std::size_t publisher = GENERATE(true, false) ? 3 : (away + 1) % 3;
+    const bool is_published_anew = GENERATE(false, true);
+    CAPTURE(queue.is_keyed, away, publisher, is_published_anew);
+    queue.publish(0);
+    queue.network.run_for(1s);
+    queue.network.partition({{away}, {(away + 1) % 3, (away + 2) % 3, 3}});
+    queue.network.run_for(10s);
+    CHECK(queue.publish(publisher).is_duplicate);
+    queue.purge(away);
+    queue.network.heal();
+    queue.network.run_for(20s);
+    if (is_published_anew) CHECK_FALSE(queue.publish(publisher).is_duplicate);
+    CHECK(queue.work_off() == std::vector<std::size_t>(is_published_anew ? 1 : 0, 2));
+}
+
+TEST_CASE("one holder that has missed a cancellation does not end the next job for all",
+          "[sim][twins]") {
+    FreedId queue;
+    if (queue.is_keyed) return;  // only the flood can bring that job to the others
+    queue.publish(0);
+    queue.network.run_for(1s);
+    queue.network.partition({{2}, {0, 1, 3}});
+    queue.network.run_for(10s);
+    queue.purge(0);
+    CHECK(queue.publish(2).is_duplicate);
+    queue.network.heal();
+    queue.network.run_for(20s);
+    CHECK(queue.work_off() == std::vector<std::size_t>{1});
+}
+
 TEST_CASE("a cancellation ends the twins that all hosts have published at once", "[sim][twins]") {
     TwinQueue queue(4);
     for (std::size_t round = 0; round < 20; ++round) {
