@@ -74,6 +74,7 @@ struct Connection {
           mark_dirty(std::move(on_dirty)),
           poll(loop, fd.get(), [this](Poll::Ready ready) { handle_ready(ready); }) {
         conversation.output().on_ready = [this] { touch(); };
+        conversation.output().measure_socket = [this] { return buffer.measure(); };
         watch(true, false);
     }
 

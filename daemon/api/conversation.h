@@ -16,7 +16,11 @@ public:
     static constexpr int kRequestsPerTurn = 16;
 
     Conversation(ApiHub& hub, Peer peer);
-    ~Conversation() { output_.on_ready = nullptr; }  // channels can wake it as they end
+    // Channels can use these as they end.
+    ~Conversation() {
+        output_.on_ready = nullptr;
+        output_.measure_socket = nullptr;
+    }
     Conversation(const Conversation&) = delete;
     Conversation& operator=(const Conversation&) = delete;
 

@@ -14,9 +14,9 @@ import time
 from support import machine
 from support.api import Refused
 from support.celery_case import kill
-from support.jobs import JobsCase, queue_on
+from support.jobs import JobsCase, publish, queue_on
 from support.prefetching import command_of, start_worker
-from support.waiting import eventually
+from support.waiting import SLACK, eventually
 
 with contextlib.suppress(ImportError):  # main() then skips the cases
     import celery
@@ -152,12 +152,58 @@ class InQueue(Jobs):
     def test_c_crashes(self):
         self.check_crash("c")
 
-    def test_a_frozen_command(self):
+    def start_command(self, places):
         self.begin()
         script = self.gates / "work.sh"
         script.write_text('gate=$(cat); echo "$gate"; until test -e "$gate"; do sleep 0.02; done')
         self.start(self.host.command_line("subscribe", "jobs/*", f"--{self.kind}", "work", "--exec", f"sh {script}",
-                                          "--exec-jobs", "1", "--confirm-timeout", "2s", "--attempts", "1"))
+                                          "--exec-jobs", str(places), "--confirm-timeout", "2s", "--attempts", "1"))
+
+    def check_frozen_while_idle(self):
+        """The jobs wait in its socket. It gets no further one, until it reads again."""
+        self.publish("1")
+        self.await_starts("1")
+        self.await_counts(0, 0, 0)
+        self.process.send_signal(signal.SIGSTOP)
+        self.publish("2")
+        self.await_counts(0, 1, 0)
+        self.await_counts(1, 0, 0)
+        self.publish("3")
+        self.await_counts(2, 0, 0)
+        self.take_elsewhere(2)
+        self.process.send_signal(signal.SIGCONT)
+        self.publish("4")
+        eventually(lambda: str(self.gates / "4") in self.notes.read_text(), "the worker to go on")
+
+    def test_a_command_that_freezes_while_it_is_idle(self):
+        self.start_command(places=4)
+        self.check_frozen_while_idle()
+
+    def test_go_freezes_while_it_is_idle(self):
+        self.start_library("go")
+        self.check_frozen_while_idle()
+
+    def test_node_freezes_while_it_is_idle(self):
+        self.start_library("node")
+        self.check_frozen_while_idle()
+
+    def test_python_freezes_while_it_is_idle(self):
+        self.start_library("run")
+        self.check_frozen_while_idle()
+
+    def test_c_freezes_while_it_is_idle(self):
+        self.start_library("c")
+        self.check_frozen_while_idle()
+
+    def test_a_job_that_blocks_its_program_is_charged_although_later_ones_are_unread(self):
+        self.start_library("c")
+        self.publish("hang")
+        self.await_starts("hang")
+        self.publish("1", "2", "3")
+        self.check_hung_job()
+
+    def test_a_frozen_command(self):
+        self.start_command(places=1)
         self.publish("hang", "1", "2", "3")
         self.await_starts("hang")
         self.process.send_signal(signal.SIGSTOP)
@@ -182,12 +228,29 @@ class InQueue(Jobs):
             worker.call("subscribe", topics=["jobs/*"], limit=4, timeout=0.5, attempts=1, starts="in_order",
                         **{self.kind: "work"})
             self.publish("hang", "1", "2", "3")
-            self.await_counts(3, 0, 1)
-            self.take_elsewhere(3)
+            for _ in range(4):
+                worker.next_event("message")
+            self.await_counts(4, 0, 0)
+            self.take_elsewhere(4)
 
 
 class InGroup(InQueue):
     kind = "group"
+
+    def test_only_the_running_job_of_a_host_that_fails_loses_its_attempt(self):
+        self.host, failing = self.network_of("a", "b")
+        self.worker(self.host, group="work").stop()
+        with failing.api() as worker, self.host.api() as other:
+            worker.call("subscribe", topics=["jobs/*"], group="work", limit=4, timeout=600, starts="one_by_one")
+            eventually(lambda: self.listed().get("workers") == 1, "the worker")
+            publish(self.host, range(4), lifetime=600)
+            running = worker.next_event("message")[1]
+            self.await_counts(0, 4, 0)
+            time.sleep(0.5 * SLACK)  # a host tells who runs a job once that is 100 ms old
+            failing.kill()
+            other.call("subscribe", topics=["jobs/*"], group="work")
+            jobs = [other.next_event("message") for _ in range(4)]
+        self.assertEqual([head["attempt"] for head, _ in jobs], [2 if job == running else 1 for _, job in jobs])
 
 
 class Celery(Jobs):
@@ -214,9 +277,9 @@ class Celery(Jobs):
             send(name)
         self.await_counts(0, 4, 0)
         kill(self.process)
-        self.await_counts(3, 0, 1)
+        self.await_counts(4, 0, 0)
         jobs = self.host.call("queue.jobs", queue="work")["jobs"]
-        self.assertEqual([job["attempts"] for job in jobs], [1, 0, 0, 0])
+        self.assertEqual([job["attempts"] for job in jobs], [0] * 4)
 
     def test_the_processes_of_the_pool_end_with_a_killed_worker(self):
         self.start_hung_worker()

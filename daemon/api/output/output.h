@@ -42,6 +42,12 @@ public:
     // There is something to write, or the connection has more to do.
     std::function<void()> on_ready;
     void wake();
+    // Of a connection: returns how much its socket holds that the program has not read.
+    std::function<std::size_t()> measure_socket;
+    bool has_unread() const {
+        if (queued() > 0) return true;
+        return is_channel() ? carrier_->has_unread() : measure_socket && measure_socket() > 0;
+    }
 
     const Caller& caller() const { return caller_; }
     bool is_channel() const { return carrier_ != nullptr; }

@@ -65,6 +65,7 @@ public:
     ProgramAccount account() const override;
     MemoryAccount memory() const override { return output_.memory(); }
 
+    bool has_unread() const override { return output_.has_unread(); }
     std::size_t queued() const override { return output_.queued(); }
     bool has_room() const override { return output_.has_room(kQueuedMax); }
     bool is_lagging() const override { return output_.backlog().is_lagging(); }

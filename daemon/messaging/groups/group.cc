@@ -40,12 +40,12 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
         jobs_.merge_from(update->sender, sent, jobs, now);
         may_have_orphans_ |= jobs.state.holder != 0 && !view_.contains(jobs.state.holder);
     }
+    for (const ToldLease& told : update->leases) {
+        jobs_.merge_lease(told, now);
+        may_have_orphans_ |= told.state.holder != 0 && !view_.contains(told.state.holder);
+    }
     if (jobs_.is_durable()) {
         std::ranges::move(update->failures, std::back_inserter(jobs_.unsaved_failures));
-        for (const ToldLease& told : update->leases) {
-            jobs_.merge_lease(told, now);
-            may_have_orphans_ |= told.state.holder != 0 && !view_.contains(told.state.holder);
-        }
         for (const JobRange& jobs : update->stopped) workers_.stop(jobs);
         if (const auto ms = update->granted_ago_ms)
             limits_.note_earlier_grant(now.monotonic - std::chrono::milliseconds(*ms));
@@ -150,8 +150,7 @@ void Group::resume_after_restart(Now now) {
 // A job without a lease may have been granted, and never have reached a worker.
 void Group::take_from_failed_host(Job& job, Now now) {
     job.state.taken_from = job.state.holder;
-    const bool is_spared =
-        jobs_.is_durable() && (!job.lease || job.lease->is_prefetched) && job.state.spare_attempt();
+    const bool is_spared = (!job.lease || job.lease->is_prefetched) && job.state.spare_attempt();
     const auto why = is_spared ? JobTable::Return::prefetched : JobTable::Return::failed;
     job.state.is_orphaned =
         jobs_.is_durable() && !is_spared && (!job.lease || job.lease->is_last_attempt);

@@ -221,7 +221,8 @@ void JobTable::merge_from(MemberId sender, WallTime sent, const JobRange& jobs, 
 }
 
 void JobTable::merge_lease(const ToldLease& told, Now now) {
-    merge(JobRange{told.id, 1, kNever, told.state}, now);
+    // A lease does not say when a group's job ends, so it can only add to a known state.
+    if (is_durable_) merge(JobRange{told.id, 1, kNever, told.state}, now);
     Job* const job = find(told.id);
     if (job == nullptr || job->state != told.state || job->is_leased) return;
     job->lease = std::make_shared<const JobLease>(told.lease);

@@ -83,7 +83,7 @@ using JobFailures = std::vector<std::pair<JobId, JobFailure>>;
 // One line of UTF-8 within `size_max` bytes, as it is shown to people.
 std::string error_line(std::string_view text, std::size_t size_max = JobFailure::kErrorSizeMax);
 
-// Who runs a job of a durable queue. This never decides which of two states wins.
+// Who runs a job. This never decides which of two states wins.
 struct JobLease {
     crypto::NodeId host;
     std::string worker{};  // for people
@@ -93,8 +93,7 @@ struct JobLease {
     std::uint32_t grace_ms = 0;  // for which the job is parked if its host fails
     // The job was parked and resumed, so databases count it as delayed until then.
     std::uint64_t delayed_until_ms = 0;
-    bool is_prefetched =
-        false;  // it was handed over behind another job, so it may not have started
+    bool is_prefetched = false;  // it may be waiting in its worker
 
     bool operator==(const JobLease&) const = default;
 };
@@ -177,7 +176,7 @@ struct GroupUpdate {
     JobRanges stopped{};  // they are cancelled, and their workers are to end them
 
     // An update may also end here.
-    Bytes cut{};  // a GroupCut, in a snapshot or a farewell
+    Bytes cut{};                                    // a GroupCut, in a snapshot or a farewell
     std::optional<std::uint32_t> granted_ago_ms{};  // see GrantLimits::since_last_grant()
 
     bool operator==(const GroupUpdate&) const = default;

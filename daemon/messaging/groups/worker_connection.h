@@ -16,6 +16,7 @@ public:
         : member(&joined), program_(program), group_(joined.name()), source_(source) {}
 
     bool has_room() const override { return program_.has_room(); }
+    bool has_unread() const override { return program_.has_unread(); }
     Handed hand(const Job& job, bool is_repeat) override;
     void cancel(const JobId& job) override {
         if (on_cancel) on_cancel(job);

@@ -34,6 +34,12 @@ std::string_view error_of_sealed_job(std::string_view error) {
     return "its worker has failed; the error of a sealed job is not kept";
 }
 
+// Precondition: it is one that uses up an attempt.
+WorkEnd::Outcome outcome_of(Return why) {
+    if (why == Return::failed) return WorkEnd::Outcome::error;
+    return why == Return::crashed ? WorkEnd::Outcome::crash : WorkEnd::Outcome::timeout;
+}
+
 // The attempt of a job that was still held counts.
 JobState after_crash(const JobState& before, WallTime now) {
     JobState state = before.parked(std::max(before.due_ms, now.ms));
@@ -70,8 +76,20 @@ std::uint64_t Workers::attempts_of(const Worker& worker) const {
     return attempts_ != 0 ? attempts_ : worker.options.attempts;
 }
 
+// A frozen worker would not read the jobs for its free places either.
 bool Workers::Worker::is_hung() const {
-    return unanswered.size() >= (options.starts == JobStarts::one_by_one ? 1 : options.limit);
+    return unanswered.size() >= (options.starts == JobStarts::one_by_one ? 1 : options.limit) ||
+           (!unanswered.empty() && seems_unread(timed_out_turn));
+}
+
+void Workers::Worker::note_answer() {
+    rests_until = {};
+    read_turn = last_turn;
+}
+
+// A socket tells only whether it is empty. So this comes before more is written to it.
+void Workers::Worker::check_reading() {
+    if (read_turn < last_turn && !port->has_unread()) read_turn = last_turn;
 }
 
 std::uint64_t Workers::Worker::first_turn() const {
@@ -192,8 +210,9 @@ void Workers::remove(WorkerPort& port, Now now) {
     Worker& worker = at(port);
     const std::uint64_t first_turn = worker.first_turn();
     for (const auto& [id, lease] : worker.leases)
-        end_lease(worker, id, judge_end(worker, id, lease.turn == first_turn, Return::crashed, now),
-                  now, {.error = "its worker ended before it had confirmed it"});
+        end_lease(worker, id,
+                  judge_end(worker, id, lease.turn == first_turn, false, Return::crashed, now), now,
+                  {.error = "its worker ended before it had confirmed it"});
     std::erase_if(workers_, [&](const Worker& one) { return one.port == &port; });
 }
 
@@ -223,6 +242,7 @@ std::vector<JobId> Workers::resume(WorkerPort& port, const std::vector<JobId>& i
         if (saved) last_saved = std::move(saved);
     }
     if (last_saved && is_all) parked_.free_others_of(*last_saved, now);
+    worker.read_turn = worker.last_turn;
     has_untold_stops_ = true;
     return resumed;
 }
@@ -274,7 +294,7 @@ std::vector<SavedLease> Workers::leases_to_save(WallTime now) const {
 
 bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
-    worker.rests_until = {};
+    worker.note_answer();
     worker.unanswered.erase(id);
     const bool was_handed =
         worker.leases.erase(id) + worker.overdue.erase(id) > 0 ||
@@ -295,7 +315,7 @@ bool Workers::confirm(WorkerPort& port, const JobId& id, Now now) {
 
 bool Workers::extend(WorkerPort& port, const JobId& id, Now now) {
     Worker& worker = at(port);
-    worker.rests_until = {};
+    worker.note_answer();
     const auto found = worker.leases.find(id);
     if (found == worker.leases.end()) return false;
     Lease& lease = found->second;
@@ -310,7 +330,7 @@ bool Workers::extend(WorkerPort& port, const JobId& id, Now now) {
 
 bool Workers::release(WorkerPort& port, const JobId& id, const JobRelease& how, Now now) {
     Worker& worker = at(port);
-    worker.rests_until = {};
+    worker.note_answer();
     worker.overdue.erase(id);
     worker.unanswered.erase(id);
     worker.cancelled.erase(id);
@@ -361,16 +381,20 @@ Workers::Places Workers::places_of(const WorkerPort& port) const {
 
 // A loop that takes jobs on arrival answers the recall of those that it has not taken, unless it
 // has crashed.
-Return Workers::judge_end(const Worker& worker, const JobId& id, bool is_first, Return why,
-                          Now now) {
+Return Workers::judge_end(const Worker& worker, const JobId& id, bool is_first, bool is_unread,
+                          Return why, Now now) {
     const JobStarts starts = worker.options.starts;
-    if (is_first || starts == JobStarts::in_places ||
-        (starts == JobStarts::on_arrival && why == Return::timed_out))
-        return why;
-    if (starts == JobStarts::one_by_one) return Return::prefetched;
+    if (starts == JobStarts::one_by_one && !is_first) return Return::prefetched;
+    const bool is_in_doubt =
+        is_unread || starts == JobStarts::in_order ||
+        (starts == JobStarts::on_arrival && !is_first && why == Return::crashed);
+    if (!is_in_doubt) return why;
     parked_.hold(id, now);
     Job* const job = jobs_.find(id);
-    return job != nullptr && is_own(*job) && job->state.spare_attempt() ? Return::prefetched : why;
+    if (job == nullptr || !is_own(*job) || !job->state.spare_attempt()) return why;
+    // The worker has failed in any case, and `hearsay clients` is to show that.
+    if (is_first) count_end(worker, job, outcome_of(why), "", now.monotonic);
+    return Return::prefetched;
 }
 
 void Workers::note_end(Worker& worker, const JobId& id, const Job* job) {
@@ -385,11 +409,8 @@ void Workers::end_lease(Worker& worker, const JobId& id, Return why, Now now,
     Job* const job = jobs_.find(id);
     note_end(worker, id, job);
     if (job == nullptr) return;
-    if (why == Return::failed)
-        count_end(worker, job, WorkEnd::Outcome::error, how.error, now.monotonic);
-    else if (why == Return::timed_out || why == Return::crashed)
-        count_end(worker, job,
-                  why == Return::crashed ? WorkEnd::Outcome::crash : WorkEnd::Outcome::timeout, "",
+    if (why >= Return::failed)
+        count_end(worker, job, outcome_of(why), why == Return::failed ? how.error : "",
                   now.monotonic);
     if (why == Return::failed && !how.is_final) worker.streak.add(id, jobs_, now.monotonic);
     jobs_.set_leased(*job, false, now);
@@ -461,10 +482,12 @@ void Workers::end_overdue(Worker& worker, Now now) {
                                  ? Instant::max()
                                  : now.monotonic + time_for(options, job->state.attempts + 1);
         if (options.starts != JobStarts::on_arrival) worker.unanswered.emplace(id, lease);
+        worker.timed_out_turn = std::max(worker.timed_out_turn, lease.turn);
         if (has_rivals()) worker.rests_until = now.monotonic + options.timeout;
         end_lease(worker, id,
-                  judge_end(worker, id, lease.turn == first_turn, Return::timed_out, now), now,
-                  {.error = "it was not confirmed in time"});
+                  judge_end(worker, id, lease.turn == first_turn, worker.seems_unread(lease.turn),
+                            Return::timed_out, now),
+                  now, {.error = "it was not confirmed in time"});
         worker.leases.erase(id);
     }
 }
@@ -520,6 +543,7 @@ void Workers::recall_all() {
 }
 
 void Workers::recall(Worker& worker, const JobId& id) {
+    worker.check_reading();
     if (worker.options.takes_recalls && !worker.cancelled.contains(id)) worker.port->recall(id);
 }
 
@@ -531,7 +555,9 @@ void Workers::serve(const OtherHosts& others, Now now) {
     for (Worker& worker : workers_) {
         if (has_untold_stops_) tell_stops(worker);
         for (const JobId& id : std::exchange(worker.to_recall, {})) recall(worker, id);
-        if (now.monotonic >= worker.first_deadline) end_overdue(worker, now);
+        const bool is_due = now.monotonic >= worker.first_deadline;
+        if (is_due || !worker.unanswered.empty()) worker.check_reading();
+        if (is_due) end_overdue(worker, now);
         restrict_to_own(worker, others.cut_off_since, now.wall);
         const bool do_others_work =
             jobs_.held_count() > worker.leases.size() + jobs_.granted.size();
@@ -581,6 +607,7 @@ Workers::Worker* Workers::choose(const Job& job, Instant now) {
 }
 
 void Workers::lease(Worker& worker, Job& job, bool is_repeat, Now now) {
+    worker.check_reading();
     if (const auto handed = worker.port->hand(job, is_repeat); handed != WorkerPort::Handed::yes) {
         const bool is_forbidden = handed == WorkerPort::Handed::forbidden;
         jobs_.lose_message(job, is_forbidden, now.wall);
@@ -610,9 +637,9 @@ void Workers::begin_lease(Worker& worker, Job& job, std::uint32_t attempt, Now n
     worker.last_turn = ++turn_;
     worker.leases[job.id] = {.since = now.monotonic, .deadline = deadline, .turn = turn_};
     worker.first_deadline = std::min(worker.first_deadline, deadline);
-    if (!jobs_.is_durable()) return;
     auto& last = worker.last_lease;
-    const bool is_prefetched = options.starts != JobStarts::in_places && worker.leases.size() > 1;
+    const bool is_prefetched = options.starts == JobStarts::in_order ||
+                               (options.starts != JobStarts::in_places && worker.leases.size() > 1);
     if (!last || last->since_ms != now.wall.ms || last->attempt != attempt ||
         last->is_prefetched != is_prefetched)
         last = std::make_shared<const JobLease>(

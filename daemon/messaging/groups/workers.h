@@ -11,7 +11,7 @@ namespace hearsay::host {
 enum class JobStarts : std::uint8_t {
     in_places,   // up to its limit at once
     one_by_one,  // each when it has answered for all earlier ones
-    in_order,    // the oldest at once, and the others whenever it has room for them
+    in_order,    // whenever it has room for them, of which the daemon knows nothing
     on_arrival,  // at once, however many it has not answered for
 };
 
@@ -22,10 +22,10 @@ struct WorkerOptions {
     bool takes_recalls = false;                   // it hands back jobs that it has not started
 
     // These are for durable queues.
-    bool resumes = false;     // it keeps its jobs while the daemon restarts
+    bool resumes = false;      // it keeps its jobs while the daemon restarts
     bool is_blocking = false;  // it may notice that only when its timeout is over
-    Duration grace{};         // for which its jobs are parked if this host fails
-    Duration cut_off_wait{};  // for which it leaves the backlog alone if this host is cut off
+    Duration grace{};          // for which its jobs are parked if this host fails
+    Duration cut_off_wait{};   // for which it leaves the backlog alone if this host is cut off
     std::uint32_t user = 0;
     std::string name{};  // for listings
 
@@ -45,6 +45,8 @@ class WorkerPort {
 public:
     // Whether what it was sent has been read, so far that more may follow.
     virtual bool has_room() const = 0;
+    // Whether any of it has not been read.
+    virtual bool has_unread() const { return false; }
     enum class Handed : std::uint8_t { yes, gone, forbidden };
     virtual Handed hand(const Job& job, bool is_repeat) = 0;
     // An operator wants the worker to end this job.
@@ -204,6 +206,10 @@ private:
         // While the group has other workers it gets none for another timeout, unless it answers.
         Instant rests_until{};
         std::uint64_t last_turn = 0;
+        // It may have read the jobs up to this turn: it has spoken since, or had nothing left to
+        // read.
+        std::uint64_t read_turn = 0;
+        std::uint64_t timed_out_turn = 0;  // the highest of a job that has timed out
 
         std::uint32_t number = 0;
         std::optional<JobId> alone;  // the last job that it got to do alone
@@ -217,6 +223,11 @@ private:
 
         bool has_risky_job() const { return alone && leases.contains(*alone); }
         bool is_hung() const;
+        void note_answer();
+        void check_reading();
+        bool seems_unread(std::uint64_t turn) const {
+            return options.takes_recalls && turn > read_turn;
+        }
         // Of the oldest job for which it has not answered.
         std::uint64_t first_turn() const;
         // Its leased and overdue jobs within that range.
@@ -240,7 +251,7 @@ private:
                           std::string_view error, Instant now);
     // Returns how a job goes back from a worker that has crashed or has let it time out. `why` is
     // that cause, and holds if the job has started.
-    JobTable::Return judge_end(const Worker& worker, const JobId& id, bool is_first,
+    JobTable::Return judge_end(const Worker& worker, const JobId& id, bool is_first, bool is_unread,
                                JobTable::Return why, Now now);
     void note_end(Worker& worker, const JobId& id, const Job* job);
     void fail(Worker& worker, Job& job, JobTable::Return why, const JobRelease& how, Now now);
@@ -266,7 +277,7 @@ private:
     JobRanges stopped_;  // `ends_ms`: when each is forgotten
     bool has_untold_stops_ = false;
     bool has_untold_pause_ = false;  // it has begun, or a worker has come with jobs during it
-    bool has_others_ = false;  // workers on other hosts
+    bool has_others_ = false;        // workers on other hosts
     bool is_paused_ = false;
     std::uint64_t attempts_ = 0;
     std::optional<WallTime> withheld_before_;

@@ -124,6 +124,8 @@ public:
     virtual bool needs_signed_questions() const { return false; }
     virtual ProgramAccount account() const = 0;
 
+    // Whether anything waits for it, here or in its socket. This may cost a system call.
+    virtual bool has_unread() const { return queued() > 0; }
     // Bytes that it has yet to read.
     virtual std::size_t queued() const = 0;
     virtual bool has_room() const = 0;

@@ -303,15 +303,18 @@ TEST_CASE("a prefetched job keeps its attempt when its worker or its host fails"
     host_fails ? scene.network.kill(1) : scene.workers.kill(first);
     scene.workers.add({.limit = 4, .attempts = 1});
     scene.network.run_for(30s);
-    CHECK(scene.workers.count_done() == 3);
-    CHECK(scene.hosts.stored(0).failed == 1);
+    // Such a worker may not have started even its oldest job.
+    const std::size_t failed = tells == in_order ? 0 : 1;
+    CHECK(scene.workers.count_done() == 4 - failed);
+    CHECK(scene.hosts.stored(0).failed == failed);
 }
 
 TEST_CASE("a job that kills its workers from behind another uses up its attempts",
           "[sim][leases]") {
     LeaseScene scene(1);
     scene.publish(2, 1h);
-    for (int kills = 0; kills < 10; ++kills) {
+    // The first two kills are given back, and then each job runs alone.
+    for (int kills = 0; kills < 2 + 2 * 5; ++kills) {
         auto& worker =
             scene.workers.add({.limit = 4, .attempts = 5, .tells = host::JobStarts::in_order});
         scene.network.run_for(40s);
