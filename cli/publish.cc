@@ -22,6 +22,7 @@
 #include "cli/shared/sending.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "client/call.h"
 #include "client/handle.h"
 #include "client/reconnect.h"
 #include "client/requests.h"
@@ -351,9 +352,24 @@ void publish_lines(const Globals& globals, PublishOptions options) {
     warn_of_offline_recipients(options, recipients);
 }
 
+// Lets the daemon refuse the job as it would refuse the real one. A daemon of 0.6.0 refuses the key
+// instead, which says nothing about the job.
+void check_job(Visit& visit, const PublishOptions& options) {
+    const hearsay_job_options job = job_options(options);
+    const std::string request = publish_request(options.topic.c_str(), &job.options) +
+                                job_members(job, options.queue ? options.queue->c_str() : nullptr,
+                                            options.job_key ? options.job_key->c_str() : nullptr) +
+                                R"(,"dry_run":true,"size":0)";
+    Client& client = visit.client();
+    const hearsay_code code = guarded(client.get(), [&] { return client.get()->ask(request); });
+    if (code != HEARSAY_OK && client.last_error().find("dry_run") == std::string::npos)
+        throw visit.stop_for(Error(code, client.last_error().c_str(), client.last_code()));
+}
+
 void print_audience(const Globals& globals, const PublishOptions& options) {
     Visit visit(globals);
     if (options.queue) find_queue(visit, *options.queue);
+    if (options.queue || options.job_key || options.needs_queue()) check_job(visit, options);
     print_selection(visit,
                     options.is_sealed ? keys_of(resolve_recipients(visit, options.to)) : options.to,
                     options.is_json, is_to_be_kept(options));

@@ -99,6 +99,7 @@ void Publisher::publish_messages(PublishRequest request) {
         return;
     publish_->lifetime = request.lifetime;
     publish_->is_brief = request.brief;
+    publish_->is_dry_run = request.dry_run;
     if (!error) error = begin_job(request.job);
     finish_head(request, error ? error : begin_letter(request.send));
 }
@@ -173,6 +174,7 @@ void Publisher::set_headers(const Bytes& headers) {
 
 void Publisher::take_payload() {
     ApiPublish& publish = *publish_;
+    if (publish.is_dry_run) return skip_payload();
     if (const auto refusal = std::exchange(publish.seal_refusal, std::nullopt))
         return refuse_message(error_of(*refusal));
     if (publish.is_plain_error && !reader_.is_payload_too_large())
@@ -183,6 +185,15 @@ void Publisher::take_payload() {
                                !reader_.is_payload_too_large();
     if (needs_sealing) return seal_payload();
     if (!publish_payload()) room_deadline_ = now_().monotonic + kRoomWaitMax;
+}
+
+void Publisher::skip_payload() {
+    ApiPublish& publish = *publish_;
+    if (publish.job.has_key() && !publish.refusal)
+        publish.refusal = shared_.uses().queues.refuse_key(publish.topic);
+    if (publish.refusal) return refuse_message(*publish.refusal);
+    --publish.unread;
+    answer_if_complete(publish);
 }
 
 // One answer of a holder serves all the requests that this connection has sent by now.

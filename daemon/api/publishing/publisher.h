@@ -28,6 +28,7 @@ struct PublishRequest : TypedRequest {
     Time lifetime = time("lifetime");
     JobOptions job{*this};
     bool brief = flag("brief");
+    bool dry_run = flag("dry_run");
 };
 struct AskRequest : TypedRequest {
     SendRequest send{*this};
@@ -47,6 +48,7 @@ struct ApiPublish {
     std::string id;
     bool is_many = false;
     bool is_brief = false;  // the reply to "sizes" lists no ids
+    bool is_dry_run = false;
     bool may_wait = true;
     std::optional<Duration> lifetime;
     std::string topic;
@@ -130,6 +132,7 @@ private:
     void ask_one();
     void set_headers(const Bytes& headers);
     // False: the payload in hand is taken up again when its stamp is known.
+    void skip_payload();  // of a dry run
     bool stamp_payload();
     void seal_payload();
     // False: no room, to be tried again.

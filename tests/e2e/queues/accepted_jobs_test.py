@@ -52,9 +52,21 @@ class Publishers(Case):
         a.call("queue.create", queue="audit", topics=["jobs/shared", "hearsay-jobs/*"])
         for words in (("enqueue", "work", "1", "--topic", "jobs/shared"), ("enqueue", "own", "1"),
                       ("publish", "jobs/shared", "1", "--queue", "work")):
-            self.assert_refused(a.command(*words), "would also run in the queue audit")
+            for more in ([], ["--dry-run"]):
+                self.assert_refused(a.command(*words, *more), "would also run in the queue audit")
+        a.command("enqueue", "work", "1", "--topic", "jobs/a", "--dry-run", check=True)
         a.command("enqueue", "work", "1", "--topic", "jobs/a", check=True)
         self.assertEqual([count_in(a, name) for name in ("work", "own", "audit")], [1, 0, 0])
+
+    def test_a_dry_run_refuses_what_the_real_command_refuses(self):
+        a, = self.queue_network("a")
+        a.command("queue", "create", "lines", "--keyed", check=True)
+        for words in ("enqueue lines 1", "enqueue work 1 --job-key k", "enqueue work 1 --topic other",
+                      "enqueue work 1 --delay 1h --lifetime 1h", "publish other 1 --copies 2"):
+            real, dry = a.command(*words.split()), a.command(*words.split(), "--dry-run")
+            self.assertEqual((real.returncode, dry.returncode, dry.stderr), (1, 1, real.stderr))
+        a.command("enqueue", "lines", "1", "--job-key", "k", "--dry-run", check=True)
+        self.assertEqual(count_in(a, "lines"), 0)
 
     def test_a_job_without_a_queue_is_refused(self):
         a, = self.queue_network("a")
