@@ -28,6 +28,11 @@ const std::string& CallLedger::note(const std::string& caller, const WorkEnd& en
         if (service.absence) ++service.absence->failed_calls;
         return name;
     }
+    if (end.outcome == WorkEnd::Outcome::timeout &&
+        service.timeouts.blames_caller(end.took, end.at))
+        return name;
+    if (!end.has_failed()) service.timeouts.note_reply();
+    if (end.outcome == WorkEnd::Outcome::done) service.timeouts.note_success(end.took);
     service.was_served |= end.outcome == WorkEnd::Outcome::done;
     service.recent.add(end.has_failed(), end.at);
     if (end.has_failed()) service.failed_topic = end.topic;

@@ -4,6 +4,7 @@
 
 #include "daemon/api/programs/work_record.h"
 #include "daemon/messaging/hosts/selection.h"
+#include "daemon/messaging/port/short_timeouts.h"
 
 namespace hearsay::host {
 
@@ -39,6 +40,7 @@ private:
     struct Service {
         std::map<std::string, api::WorkTotals> callers;
         RecentOutcomes recent;
+        ShortTimeouts timeouts;
         std::string failed_topic;
         std::optional<Absence> absence;
         bool was_served = false;

@@ -13,8 +13,9 @@ namespace hearsay::host {
 // is a request as the program that has asked it sees it.
 struct WorkEnd {
     enum class Kind : std::uint8_t { request, queue, group, call };
-    // The best comes first. `declined` is an error whose status code blames the caller. With
-    // `overload` no program got the work, and an `absent` call has found no responder.
+    // The best comes first. `declined` is the caller's mistake, by its status code or its short
+    // timeout. With `overload` no program got the work, and an `absent` call has found no
+    // responder.
     enum class Outcome : std::uint8_t { done, declined, error, timeout, crash, overload, absent };
 
     Kind kind{};

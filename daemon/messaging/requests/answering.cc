@@ -314,6 +314,8 @@ std::optional<OutgoingAnswer> Answering::take(const gossip::MessageId& id, const
     Responder& responder = responders_.at(number);
     if (responder.program != &program) return std::nullopt;
     const bool is_broken = has_failed && !is_callers_mistake(headers);
+    if (!is_broken) responder.timeouts.note_reply();
+    if (!has_failed && !held.is_over) responder.timeouts.note_success(now - held.handed_at);
     // The program or the asker may notice the deadline just before this host does.
     if ((held.is_over || is_broken) && !held.is_late &&
         held.question.until - now < refusal_lead(held.timeout())) {
@@ -373,7 +375,11 @@ void Answering::count_end(const Held& held, const Takers& takers, WorkEnd::Outco
     // hearsay's own services report their health, and a command's failure is not theirs.
     if (api::is_service_topic(topic)) return;
     const Number number = responder_of(held, takers);
-    const Responder& responder = responders_.at(number);
+    Responder& responder = responders_.at(number);
+    // A question that is dropped while it waits has run out of time too.
+    if ((outcome == WorkEnd::Outcome::timeout || !held.takers.empty()) &&
+        responder.timeouts.blames_caller(held.timeout(), now))
+        outcome = WorkEnd::Outcome::declined;
     std::string_view pattern = responder.topics.first_match(topic);
     if (pattern.empty()) pattern = responder.former_topics.first_match(topic);
     const WorkEnd end{WorkEnd::Kind::request, pattern, outcome, now, now - held.came, topic};

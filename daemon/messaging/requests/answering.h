@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "daemon/messaging/port/glob.h"
+#include "daemon/messaging/port/short_timeouts.h"
 #include "daemon/messaging/requests/answers.h"
 #include "daemon/messaging/requests/balancer.h"
 #include "daemon/messaging/requests/overload.h"
@@ -107,6 +108,7 @@ private:
         Instant late_at{};     // when the last became so
         Instant handed_at{};   // when it has got its newest request
         Overload overload = {};
+        ShortTimeouts timeouts = {};
         bool needs_signed = false;
 
         std::size_t places() const { return limit.value_or(kLimitDefault); }

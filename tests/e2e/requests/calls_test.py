@@ -216,6 +216,30 @@ class Outages(CallsCase):
             self.assertEqual([host.command("check").returncode for host in (a, b)], [exit_code] * 2)
         self.assertEqual((list(findings(a)), list(findings(b))), (["calls_failing"], ["program_failing"]))
 
+    def time_out(self, caller, count):
+        """Makes so many calls at once, with the shortest timeout."""
+        for _ in range(count):
+            self.send(caller, timeout=0.1)
+        for _ in range(count):
+            self.result(caller)
+
+    def test_timeouts_that_a_healthy_service_cannot_meet_fail_no_check(self):
+        (a,) = self.network_of("a")
+        Background(self, *a.command_line("answer", "pay", "--exec-jobs", "8", "--exec", "sleep 0.3"))
+        eventually(lambda: a.call("get", keys=["hearsay/answers"])["values"], "the responder")
+        a.command("ask", "pay", "--one", check=True)
+        self.time_out(self.connect(a, short=True), 10)  # two of them wait for a place in vain
+        eventually(lambda: not a.call("clients", local=True)["hosts"][0]["clients"][0]["open"], "their end")
+        self.assertEqual(findings(a), {})
+        self.assertEqual([(one["failed"], one["dropped"]) for one in a.call("status")["work"]], [(0, 0)])
+
+    def test_a_service_that_hangs_is_found_with_short_timeouts_too(self):
+        (a,) = self.network_of("a")
+        caller = self.connect(a, short=True)
+        self.responder(a, a)
+        eventually(lambda: self.time_out(caller, 5) or set(findings(a)) >= {"calls_failing", "program_failing"},
+                   "both findings")
+
     def test_a_replica_that_declines_keeps_its_share(self):
         a, b, c = self.network_of("a", "b", "c")
         caller, responders = self.connect(a, short=True), [self.responder(host, a) for host in (b, c)]
