@@ -85,6 +85,13 @@ class Senders(JobsCase):
             self.assert_refused(send, "would be lost with this ephemeral host")
             self.assertEqual(count_in(laptop, "celery"), 2)
 
+    def test_a_full_queue_refuses_a_task(self):
+        a, = self.network_of("a")
+        send = self.sender_on(a)
+        send()
+        a.call("queue.set", queue="celery", max_jobs=1)
+        self.assert_refused(send, "is full")
+
     def test_a_keyed_queue_refuses_a_task(self):
         a, = self.network_of("a")
         send = self.sender_on(a)

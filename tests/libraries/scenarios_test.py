@@ -1068,6 +1068,13 @@ class Leases(WithQueue):
         self.assertEqual((request["grace"], request["cut_off_wait"]), (1.5, "forever"))
         self.assertEqual(request.get("blocking", False), LANGUAGE == "c")
 
+    def test_worker_waits_five_minutes_by_default_when_its_host_is_cut_off(self):
+        self.create_queue()
+        daemon = self.proxy(LaterDaemon)
+        self.obeying(daemon, "join q")
+        (request,) = (json.loads(line) for line in daemon.requests.splitlines() if b'"subscribe"' in line)
+        self.assertEqual(request.get("cut_off_wait", 300), 300)
+
     def test_job_goes_into_its_queue_or_is_refused(self):
         self.create_queue()
         program = Program(self, self.host)

@@ -174,6 +174,7 @@ class NewHosts(Case):
             self.assertEqual(api.read()[0].get("error", {}).get("code"), "not_in")
         self.restart(new)
         self.assert_refused([new.command("publish", "jobs/a", "1")], "admit")
+        self.assertEqual({ended.returncode for ended in enqueue_with_each(new, "work")}, {1})
 
     def test_a_host_that_was_off_waits_for_the_queues_and_goes_on_if_it_is_alone(self):
         self.keeps_ports = True
@@ -222,6 +223,11 @@ class FullQueues(Case):
         self.assertEqual(endless.wait(PATIENCE), 1)
         self.assertIn("larger than the 100 bytes", endless.stderr.read())
         self.assert_refused([enqueue_lines(a, "1\n2\n3\n", "--no-wait")], "1 of 3")
+
+    def test_a_single_job_is_refused_with_the_command_and_each_library(self):
+        a, = self.queue_network("a", max_jobs=1)
+        publish(a, [0])
+        self.assert_refused(enqueue_with_each(a, "work"), "is full")
 
     def test_a_refused_post_in_c_reaches_a_flush_or_the_exit_code(self):
         a, = self.queue_network("a", max_jobs=20)
