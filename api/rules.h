@@ -49,6 +49,7 @@ struct ListedHost {
     bool is_keeper = false;
     bool is_online = false;
     bool is_too_old = false;  // always false
+    bool has_invited_roles = false;  // its invitation gave them, and no person has changed any
     std::string json = {};
 
     static void fields(auto& field, auto& self) {
@@ -65,6 +66,7 @@ struct ListedHost {
         field.required("keeps", self.is_keeper);
         field.required("here", self.is_online);
         field.required("too_old", self.is_too_old);
+        field.sparse("invited_roles", self.has_invited_roles);
         field.source(self.json);
     }
 };
@@ -84,12 +86,14 @@ struct Invitation {
     std::optional<std::string> since;
     std::optional<std::string> until;
     bool is_passing = false;
+    std::string name = {};
 
     static void fields(auto& field, auto& self) {
         field.required("roles", self.roles);
         field.required("since", self.since);
         field.required("until", self.until);
         field.required("passing", self.is_passing);
+        field.sparse("name", self.name);
     }
 };
 

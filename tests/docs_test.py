@@ -15,7 +15,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[1]
 NOT_KEYS = {"network.create", "network.plan", "network.join", "network.open", "network.token", "network.leave",
             "network.show", "network.rotate", "network.secret", "network.ban",
             "network.accept", "network.rules", "network.role", "network.allow", "network.invite",
-            "network.replace", "network.pin", "network.trust", "api.lagged", "api.missed", "api.py", "[sim]"}
+            "network.apply", "network.replace", "network.pin", "network.trust", "api.lagged",
+            "api.missed", "api.py", "[sim]"}
 FILE_ENDS = ["c", "cc", "fbs", "h", "hpp", "md", "proto", "py", "sh", "toml", "txt"]
 NOT_OF_THE_TREE = {
     "tests/fuzz/corpus",  # made when there is something to put into it

@@ -380,7 +380,7 @@ ApiOperations api_operations() {
         {"network.open", keep, by_node<answer_open>(), "decisions"},
         {"network.join", keep, by_node<answer_join>(), "decisions"},
         {"network.replace", keep, by_node<answer_replace>(), "decisions"},
-        {"network.token", keep, {answer_token}},
+        {"network.token", keep, by_node<answer_token>()},
         {"network.leave", keep, by_node<answer_leave>(), "decisions"},
         {"network.rotate", keep, by_node<answer_rotate>(), "decisions"},
         {"network.secret", keep, by_node<answer_secret>(), "decisions"},
@@ -388,6 +388,7 @@ ApiOperations api_operations() {
         {"network.accept", keep, by_node<answer_accept>(), "decisions"},
         {"network.role", keep, by_node<answer_role>(), "decisions"},
         {"network.allow", keep, by_node<answer_allow>(), "decisions"},
+        {"network.apply", keep, {answer_apply}, "decisions"},
         {"network.invite", keep, by_node<answer_invite>(), "decisions"},
         {"network.keeper", keep, by_node<answer_keeper>(), "decisions"},
     };

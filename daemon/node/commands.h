@@ -56,7 +56,7 @@ public:
     virtual std::optional<Refusal> disconnect(const crypto::NodeId& member) = 0;
     // With a plan, which `user` decides, a crash leaves the whole network or none.
     virtual std::optional<Refusal> create_network(const std::string& name,
-                                                  std::optional<gossip::Populate> plan,
+                                                  std::optional<gossip::Revision> plan,
                                                   std::string_view user) = 0;
     virtual std::optional<Refusal> open_network(const std::string& name) = 0;
     // `seeds` are dialled and remembered in the state folder.
@@ -71,8 +71,9 @@ public:
     // Adds a fresh secret as the second, promotes the second, drops all but the first.
     enum class Rotation { add, promote, finish };
     virtual std::optional<Refusal> rotate_network(Rotation step) = 0;
-    // The token, which carries the secrets: for administrators only.
-    virtual Result<std::string, Refusal> network_token() const = 0;
+    // The token, which carries the secrets: for administrators only. On an admin host it has the
+    // open invitation of that name. One without a name need not exist.
+    virtual Result<std::string, Refusal> network_token(std::string_view invitation = {}) const = 0;
 
     // In force on every host, whose logs name `user`. Only where the network is kept.
     virtual std::optional<Refusal> decide(const gossip::Order& order, std::string_view user) = 0;
@@ -81,8 +82,9 @@ public:
         std::optional<Duration> ends_after;
         bool is_passing = false;
         std::string user = {};
+        std::string name = {};
     };
-    // A token; those handed out so far let nobody in any more.
+    // A token; the earlier ones of its name let nobody in any more.
     virtual Result<std::string, Refusal> invite(const Invitation& invitation) = 0;
     // For a network that was made without a keeper: makes its key here; or follows that of another
     // host, as its fingerprint was told by a person.

@@ -261,7 +261,7 @@ void Node::stop() {
 // ---- networks and tokens ------------------------------------------------------------------------
 
 std::optional<Refusal> Node::create_network(const std::string& name,
-                                            std::optional<gossip::Populate> plan,
+                                            std::optional<gossip::Revision> plan,
                                             std::string_view user) {
     Parts& p = *parts_;
     if (!crypto::is_valid_network_name(name)) return refusals::kBadName;
@@ -279,6 +279,8 @@ std::optional<Refusal> Node::create_network(const std::string& name,
     p.network = std::move(network);
     p.start_engine();
     p.state.write_aside(false);
+    plan->closes = true;
+    for (gossip::Revision::Host& host : plan->hosts) host.name = host.name.value_or("");
     auto refusal = decide(std::move(*plan), user);
     if (!refusal) p.save_changes("decisions");
     if (!refusal && !(p.state.problem().empty() && p.state.save_network(*p.network)))
@@ -407,8 +409,12 @@ Result<std::string, Refusal> Node::invite(const Invitation& invitation) {
     // Its key follows from its time, and the oldest are forgotten: whatever the clock says.
     const std::uint64_t made_ms = std::max(now.wall.ms, p.engine->keeping().invited_ms + 1);
     crypto::Secret seed = crypto::invitation_seed(p.keeper->seed, made_ms);
-    gossip::Invite invite{crypto::Ed25519Signer(seed).id(), invitation.roles, 0,
-                          invitation.is_passing, made_ms};
+    gossip::Invite invite{crypto::Ed25519Signer(seed).id(),
+                          invitation.roles,
+                          0,
+                          invitation.is_passing,
+                          made_ms,
+                          invitation.name};
     if (invitation.ends_after)
         invite.until_ms = now.wall.ms + static_cast<std::uint64_t>(*invitation.ends_after /
                                                                    std::chrono::milliseconds(1));
@@ -417,17 +423,17 @@ Result<std::string, Refusal> Node::invite(const Invitation& invitation) {
     return crypto::encode_invitation(*p.network, {std::move(seed), p.keeper->signer.id()});
 }
 
-// On a host that keeps the network this is the open invitation, if there is one: what lets in.
-Result<std::string, Refusal> Node::network_token() const {
+Result<std::string, Refusal> Node::network_token(std::string_view invitation) const {
     const Parts& p = *parts_;
     if (!p.network) return refusals::kNoNetwork;
     if (p.keeper && p.engine)
         for (const auto& open : p.engine->keeping().invitations) {
             crypto::Secret seed = crypto::invitation_seed(p.keeper->seed, open.since_ms);
-            if (crypto::Ed25519Signer(seed).id() == open.id)
+            if (open.name == invitation && crypto::Ed25519Signer(seed).id() == open.id)
                 return crypto::encode_invitation(*p.network,
                                                  {std::move(seed), p.keeper->signer.id()});
         }
+    if (!invitation.empty()) return p.refuse_deciding().value_or(refusals::kNoSuchInvitation);
     return crypto::encode_token(*p.network);
 }
 

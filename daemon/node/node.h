@@ -37,7 +37,7 @@ public:
     std::optional<Refusal> connect(const config::HostPort& at) override;
     std::optional<Refusal> disconnect(const crypto::NodeId& member) override;
     std::optional<Refusal> create_network(const std::string& name,
-                                          std::optional<gossip::Populate> plan,
+                                          std::optional<gossip::Revision> plan,
                                           std::string_view user) override;
     std::optional<Refusal> open_network(const std::string& name) override;
     std::optional<Refusal> join_network(std::string_view token,
@@ -46,7 +46,7 @@ public:
         std::string_view token, const std::vector<config::HostPort>& seeds) override;
     std::optional<Refusal> leave_network() override;
     std::optional<Refusal> rotate_network(Rotation step) override;
-    Result<std::string, Refusal> network_token() const override;
+    Result<std::string, Refusal> network_token(std::string_view invitation = {}) const override;
 
     gossip::KeepingSnapshot keeping() const override;
     std::optional<Refusal> decide(const gossip::Order& order, std::string_view user) override;

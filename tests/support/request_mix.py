@@ -62,7 +62,7 @@ class Requests:
         pick, topic, queue, payload = bits.choice, self.topic, self.queue, self.payload
         plain = """ping version status members links key topics config.show rights doctor tags select groups queues
                    events short unsubscribe reload network.show network.rules network.token network.pin network.trust
-                   network.invite backup.begin backup.end import.begin""".split()
+                   network.invite network.apply backup.begin backup.end import.begin""".split()
         self.table = dict.fromkeys(plain, lambda _: {}) | {
             "publish": lambda _: pick([{"topic": topic(), "payload": payload()},
                                        {"topic": topic(), "sizes": [20] * 1000},

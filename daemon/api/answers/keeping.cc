@@ -96,11 +96,13 @@ api::Rules rules_of(const KeepingSnapshot& keeping) {
                                .listed_name = host.listed_name,
                                .is_confirmed = host.is_confirmed,
                                .is_keeper = host.is_keeper,
-                               .is_online = host.is_here});
+                               .is_online = host.is_here,
+                               .has_invited_roles = host.has_invited_roles});
     for (const auto& rule : keeping.rules) rules.topics.push_back({rule.pattern, rule.roles});
     for (const auto& invitation : keeping.invitations)
         rules.invitations.push_back({invitation.roles, utc_text_if_set(invitation.since_ms),
-                                     utc_text_if_set(invitation.until_ms), invitation.is_passing});
+                                     utc_text_if_set(invitation.until_ms), invitation.is_passing,
+                                     invitation.name});
     return rules;
 }
 
@@ -175,10 +177,8 @@ public:
     }
     void role(const RoleRequest& keys);
     void allow(const AllowRequest& keys);
-    void invite(const InviteRequest& keys) {
-        token(target_.invite({keys.roles.value_or(std::vector<std::string>()), keys.lifetime,
-                              keys.passing, caller.user()}));
-    }
+    void apply();
+    void invite(const InviteRequest& keys);
     void keeper(const KeeperRequest& keys);
     void secret(const StepRequest& keys);
     void forget(const MemberRequest& keys) {
@@ -216,7 +216,10 @@ private:
     void refuse(Refusal error);
     void token(const Result<std::string, Refusal>& token) {
         if (!token) return refuse(token.error());
-        ok([&](JsonWriter& json) { json.key("token").text(*token); });
+        ok([&](JsonWriter& json) {
+            json.key("token").text(*token);
+            write_warnings(json, warnings_);
+        });
     }
     std::optional<crypto::NodeId> host_named(const std::string& word, KnownHosts::Use use);
     // Null: the request has been refused.
@@ -264,6 +267,27 @@ void Answer::allow(const AllowRequest& keys) {
     decide(orders);
 }
 
+void Answer::apply() { decide({plan.take().value_or(gossip::Revision{})}); }
+
+void Answer::invite(const InviteRequest& keys) {
+    const std::string name = keys.name.value_or("");
+    if (keys.name && !config::is_valid_tag_key(name))
+        return refuse({"bad_name", "an invitation's name has 1 to 32 characters of a-z 0-9 . _ -"});
+    if (keys.revoke) return decide({gossip::EndInvitation{name}});
+    if (keys.name) {
+        const gossip::Snapshot snapshot = target_.snapshot();
+        for (const KeepingSnapshot::Host& host : target_.keeping().hosts)
+            if (host.is_keeper && std::ranges::any_of(snapshot.members, [&](const auto& member) {
+                    return member.id == host.id && member.software.starts_with("hearsay 0.6.");
+                }))
+                warnings_.push_back("the admin host " + host.name +
+                                    " runs 0.6.0, where `network token` may print any invitation "
+                                    "and `network token --new` revokes them all; upgrade it");
+    }
+    token(target_.invite(
+        {keys.roles.value_or(api::Texts()), keys.lifetime, keys.passing, caller.user(), name}));
+}
+
 void Answer::decide(const std::vector<gossip::Order>& orders) {
     std::optional<Refusal> error;
     for (auto next = orders.begin(); next != orders.end() && !error; ++next)
@@ -271,7 +295,8 @@ void Answer::decide(const std::vector<gossip::Order>& orders) {
     const gossip::Order& order = orders.front();
     const bool is_ban = std::holds_alternative<gossip::BanHost>(order);
     const bool may_bar = is_ban || std::holds_alternative<gossip::SetRole>(order) ||
-                         std::holds_alternative<gossip::LimitTopics>(order);
+                         std::holds_alternative<gossip::LimitTopics>(order) ||
+                         std::holds_alternative<gossip::Revision>(order);
     if (!error && may_bar)
         for (std::string& warning : context.use.warn_of_decision(is_ban ? subject_ : std::nullopt))
             warnings_.push_back(std::move(warning));
@@ -413,6 +438,7 @@ void answer_ban(const ApiCall& to, const BanRequest& request) { Answer(to).ban(r
 void answer_accept(const ApiCall& to, const AcceptRequest& request) { Answer(to).accept(request); }
 void answer_role(const ApiCall& to, const RoleRequest& request) { Answer(to).role(request); }
 void answer_allow(const ApiCall& to, const AllowRequest& request) { Answer(to).allow(request); }
+void answer_apply(const ApiCall& to) { Answer(to).apply(); }
 void answer_invite(const ApiCall& to, const InviteRequest& request) { Answer(to).invite(request); }
 void answer_keeper(const ApiCall& to, const KeeperRequest& request) { Answer(to).keeper(request); }
 void answer_secret(const ApiCall& to, const StepRequest& request) { Answer(to).secret(request); }

@@ -31,6 +31,8 @@ struct InviteRequest : TypedRequest {
     List roles = list("roles");
     Time lifetime = time("lifetime");
     bool passing = flag("passing");
+    Text name = text("name");
+    bool revoke = flag("revoke");
 };
 struct KeeperRequest : TypedRequest {
     Text step = text("step");
@@ -43,6 +45,7 @@ void answer_ban(const ApiCall& to, const BanRequest& request);
 void answer_accept(const ApiCall& to, const AcceptRequest& request);
 void answer_role(const ApiCall& to, const RoleRequest& request);
 void answer_allow(const ApiCall& to, const AllowRequest& request);
+void answer_apply(const ApiCall& to);
 void answer_invite(const ApiCall& to, const InviteRequest& request);
 void answer_keeper(const ApiCall& to, const KeeperRequest& request);
 void answer_secret(const ApiCall& to, const StepRequest& request);

@@ -52,9 +52,9 @@ std::optional<std::vector<config::HostPort>> seeds_of(const ApiCall& to,
 
 // With the token, where the sender is to hand it on.
 void answer_with_token(const ApiCall& to, std::optional<Refusal> error,
-                       std::string_view recovery = {}) {
+                       std::string_view recovery = {}, std::string_view invitation = {}) {
     if (error) return to.refuse(error_of(*error));
-    const auto token = to.context.target.network_token();
+    const auto token = to.context.target.network_token(invitation);
     if (!token) return to.refuse(error_of(token.error()));
     const std::uint32_t secrets = to.context.target.status().network_secrets;
     to.ok([&](JsonWriter& json) {
@@ -239,7 +239,9 @@ void answer_open(const ApiCall& to, const NewNetworkRequest& request) {
     to.done(to.context.target.open_network(request.name));
 }
 
-void answer_token(const ApiCall& to) { answer_with_token(to, std::nullopt); }
+void answer_token(const ApiCall& to, const TokenRequest& request) {
+    answer_with_token(to, std::nullopt, {}, request.name.value_or(""));
+}
 
 void answer_leave(const ApiCall& to, const LeaveNetworkRequest& request) {
     if (!request.sure)

@@ -88,6 +88,9 @@ struct TagsRequest : TypedRequest {
     Texts tags = needed_list("tags");
     bool persist = flag("persist", true);
 };
+struct TokenRequest : TypedRequest {
+    Text name = text("name");  // of an invitation
+};
 struct NewNetworkRequest : TypedRequest {
     std::string name = needed_text("name");
 };
@@ -123,7 +126,7 @@ void answer_network(const ApiCall& to);
 void answer_plan(const ApiCall& to, const PlanRequest& request);
 void answer_create(const ApiCall& to, const NewNetworkRequest& request);
 void answer_open(const ApiCall& to, const NewNetworkRequest& request);
-void answer_token(const ApiCall& to);
+void answer_token(const ApiCall& to, const TokenRequest& request);
 void answer_leave(const ApiCall& to, const LeaveNetworkRequest& request);
 void answer_join(const ApiCall& to, const JoinRequest& request);
 void answer_replace(const ApiCall& to, const ReplaceRequest& request);

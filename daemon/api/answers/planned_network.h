@@ -15,22 +15,22 @@ struct PlanRequest : TypedRequest {
     Text name = text("name");
     Text topic = text("topic");
     List roles = list("roles");
+    bool banned = flag("banned");
 };
 
-// The hosts and ACLs that one connection has named with `network.plan`, for its next
-// `network.create`. Nothing is decided until then, so a client that is interrupted leaves nothing
-// behind. It holds no more than a network can.
+// The hosts, bans and ACLs that one connection has named with `network.plan`, for its next
+// `network.create` or `network.apply`. Nothing is decided until then, so a client that is
+// interrupted leaves nothing behind. It holds no more than a network can.
 class PlannedNetwork {
 public:
     std::optional<ApiError> add(const PlanRequest& request);
     // nullopt: nothing was planned.
-    std::optional<gossip::Populate> take();
+    std::optional<gossip::Revision> take();
 
 private:
-    std::optional<ApiError> add_host(const std::string& key, const std::string& name,
-                                     const std::vector<std::string>& roles);
+    std::optional<ApiError> add_host(const PlanRequest& request, std::vector<std::string> roles);
 
-    gossip::Populate plan_;
+    gossip::Revision plan_;
     std::set<crypto::NodeId> keys_;
     std::set<std::string> names_;  // in lower case
 };

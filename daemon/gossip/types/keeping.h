@@ -60,6 +60,7 @@ struct KeepingSnapshot {
         std::string listed_name = {};  // as the keeper key has signed it; empty: it has not
         bool is_confirmed =
             false;  // a person has given that name to this key, and to no other since
+        bool has_invited_roles = false;  // its invitation gave them, and no person has changed any
     };
     struct Rule {
         std::string pattern;             // of topics, with * and ?
@@ -71,6 +72,7 @@ struct KeepingSnapshot {
         std::uint64_t since_ms = 0;
         std::uint64_t until_ms = 0;  // Unix time; 0: it does not end by itself
         bool is_passing = false;
+        std::string name = {};
     };
     // Neighbours say that this key keeps the network, whose id proves none.
     struct Claim {
@@ -125,16 +127,23 @@ struct Invite {
     std::uint64_t until_ms = 0;  // Unix time; 0: it does not end by itself
     bool is_passing = false;     // who joins with it is forgotten once it has gone
     std::uint64_t made_ms = 0;   // Unix time, if that is later than now
+    std::string name = {};       // it ends the open invitation of this name, which may be empty
 };
-// The first decisions of a network that was just created. It admits only these hosts.
-struct Populate {
+struct EndInvitation {
+    std::string name;
+};
+// Many changes that are decided in one step. What it does not name stays as it is.
+struct Revision {
     struct Host {
         crypto::NodeId id;
-        std::string name;  // empty: none is confirmed
-        std::vector<std::string> roles;
+        // With a name the host is admitted, also if it is banned. An empty one confirms nothing.
+        std::optional<std::string> name;
+        std::vector<std::string> roles;  // all that it is to have, ascending
     };
     std::vector<Host> hosts;  // each key and each name once
+    std::vector<crypto::NodeId> bans;
     std::vector<LimitTopics> rules;
+    bool closes = false;  // it turns admission control on
 };
 struct NoteKeyPutAway {};  // a person has a copy of the keeper key
 struct ChangeSecret {
@@ -146,6 +155,6 @@ struct ChangeSecret {
     Step step{};
 };
 using Order = std::variant<BanHost, AcceptHost, SetRole, LimitTopics, Invite, NoteKeyPutAway,
-                           ChangeSecret, Populate>;
+                           ChangeSecret, EndInvitation, Revision>;
 
 }  // namespace hearsay::gossip

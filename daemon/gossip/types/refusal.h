@@ -164,6 +164,12 @@ inline constexpr Refusal kOwnBan{
     "To ban it anyway: `{sudo}hearsay network ban HOST --yes`"};
 inline constexpr Refusal kTooManyHosts{"too_many_hosts",
                                        "a network has at most 4096 admitted hosts: ban some first"};
+inline constexpr Refusal kNoSuchInvitation{
+    "bad_name", "no invitation with this name is valid; `hearsay network rules` lists them"};
+inline constexpr Refusal kInvitationTooOld{
+    "bad_request",
+    "hosts remember only the last 1024 invitations, so another would end the oldest one that is "
+    "valid: replace or revoke that first. `hearsay network rules` lists them"};
 inline constexpr Refusal kTooManyRoles{"bad_role",
                                        "a host, a topic or an invitation has at most 8 roles"};
 inline constexpr Refusal kBadRole{"bad_role",

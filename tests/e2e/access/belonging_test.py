@@ -54,6 +54,17 @@ class Tokens(Kept):
         self.let_in("new", tokens[-1], a)
         eventually(lambda: late.call("network.rules")["own"] == "waiting", "the other to wait")
 
+    def test_no_new_token_pushes_out_an_invitation_that_is_valid(self):
+        a, = self.network_of("alpha")
+        with a.api() as api:
+            token = api.call("network.invite", name="workers")["token"]
+            for _ in range(1023):
+                api.call("network.invite")
+            self.assertRaisesRegex(Refused, "oldest", api.call, "network.invite")
+            self.assertEqual(api.call("network.token", name="workers")["token"], token)
+            api.call("network.invite", name="workers")
+        self.assertEqual(len(a.call("network.rules")["invitations"]), 2)
+
 
 class Rules(Kept):
     def test_the_host_that_bans_tells_its_programs_as_all_others_do(self):

@@ -74,6 +74,8 @@ OPERATIONS = [
     ("network.trust", {}, ""),  # nobody has changed the network since
     ("network.role", {"member": "beta", "name": "web"}, "decisions"),
     ("network.allow", {"topic": "t", "roles": ["web"]}, "decisions"),
+    ("network.plan", {"topic": "u", "roles": ["web"]}, ""),
+    ("network.apply", {}, "decisions"),
     ("network.invite", {}, "decisions"),
     ("network.secret", {"step": "offer"}, "decisions network"),
     ("network.rotate", {"step": "add"}, "network"),

@@ -53,17 +53,14 @@ void Deciding::close(std::vector<Decision>& decisions) const {
     decisions.push_back(std::move(closing));
 }
 
-void Deciding::end_invitations(std::vector<Decision>& decisions) const {
-    decisions_.for_each(About::invitation, [&](const SignedDecision& known) {
-        if (known.says.is_out) return;
-        Decision end = about(About::invitation, known.says.subject);
-        end.is_out = true;
-        // The flag says that `roles` are those of its hosts that nobody has listed.
-        end.is_passing = true;
-        if (known.says.is_passing) end.roles = known.says.roles;
-        end.decided_ms = std::max(now_ms_, known.says.decided_ms);
-        decisions.push_back(std::move(end));
-    });
+Decision Deciding::end_of(const Decision& invitation) const {
+    Decision end = about(About::invitation, invitation.subject);
+    end.is_out = true;
+    // The flag says that `roles` are those of its hosts that nobody has listed.
+    end.is_passing = true;
+    if (invitation.is_passing) end.roles = invitation.roles;
+    end.decided_ms = std::max(now_ms_, invitation.decided_ms);
+    return end;
 }
 
 std::size_t Deciding::count_in() const {
@@ -168,7 +165,9 @@ Deciding::Result Deciding::ban(const SeenHost& host) const {
     out.name = host.name;
     decisions.insert(decisions.begin(), std::move(out));  // it is what hurries
     close(decisions);
-    end_invitations(decisions);
+    decisions_.for_each(About::invitation, [&](const SignedDecision& each) {
+        if (!each.says.is_out) decisions.push_back(end_of(each.says));
+    });
     return decisions;
 }
 
@@ -182,17 +181,17 @@ Deciding::Result Deciding::accept(const SeenHost& host) const {
     if (!is_listed && !host.is_here && count_in() >= Decisions::kHostsInMax)
         return refusals::kTooManyHosts;
     if (!has_room(About::host, host.id, kListedMax)) return refusals::kListFull;
-    std::vector<Decision> decisions{admit_first(host)};
-    list_roles(host, decisions);
+    std::vector<Decision> decisions = admit(host);
     for (const crypto::NodeId& owner : owners)
         if (owner != host.id) take_name_from(owner, decisions);
     return decisions;
 }
 
-Decision Deciding::admit_first(const SeenHost& host) const {
-    Decision in = about(About::host, subject_of(host.id));
-    in.name = host.name;
-    return in;
+std::vector<Decision> Deciding::admit(const SeenHost& host) const {
+    std::vector<Decision> decisions{about(About::host, subject_of(host.id))};
+    decisions.front().name = host.name;
+    list_roles(host, decisions);
+    return decisions;
 }
 
 std::vector<Decision> Deciding::list_and_close() const {
@@ -201,20 +200,59 @@ std::vector<Decision> Deciding::list_and_close() const {
     return decisions;
 }
 
+bool Deciding::is_replaced(const Decision& invitation, const std::string& name) const {
+    const bool has_expired = invitation.limit != 0 && invitation.limit <= now_ms_;
+    return !invitation.is_out && (invitation.name == name || has_expired);
+}
+
+// A host that is not listed is out when its invitation ends. The passing hosts of the invitations
+// that stay open stay unlisted.
+Deciding::Result Deciding::replace_invitations(const std::string& name) const {
+    std::vector<SeenHost> unlisted = seen_;
+    std::erase_if(unlisted, [&](const SeenHost& host) {
+        const SignedDecision* const admission = decisions_.admission_of(host.id);
+        if (admission == nullptr) return false;
+        if (admission->says.about == About::host) return true;
+        const std::string invitation = subject_of(invitation_of(admission->says));
+        return !is_replaced(decisions_.find(About::invitation, invitation)->says, name);
+    });
+    const Deciding listing(decisions_, unlisted, now_ms_);
+    if (unlisted.size() > listing.fitting_hosts().size())
+        return count_in() + unlisted.size() > Decisions::kHostsInMax ? refusals::kTooManyHosts
+                                                                     : refusals::kListFull;
+    std::vector<Decision> decisions = listing.list_and_close();
+    decisions_.for_each(About::invitation, [&](const SignedDecision& known) {
+        if (is_replaced(known.says, name)) decisions.push_back(end_of(known.says));
+    });
+    return decisions;
+}
+
+Deciding::Result Deciding::end_invitation(const std::string& name) const {
+    bool is_open = false;
+    decisions_.for_each(About::invitation, [&](const SignedDecision& known) {
+        is_open |= !known.says.is_out && known.says.name == name;
+    });
+    if (!is_open) return refusals::kNoSuchInvitation;
+    return replace_invitations(name);
+}
+
 Deciding::Result Deciding::invite(const Invite& invitation) const {
     std::vector<std::string> roles = invitation.roles;
     if (const auto problem = put_in_order(roles)) return *problem;
-    // Who is not listed is out with the end of the invitation before.
-    const auto unlisted = static_cast<std::size_t>(
-        std::count_if(seen_.begin(), seen_.end(), [&](const SeenHost& host) {
-            return decisions_.find(About::host, subject_of(host.id)) == nullptr;
-        }));
-    if (unlisted > fitting_hosts().size())
-        return count_in() + unlisted > Decisions::kHostsInMax ? refusals::kTooManyHosts
-                                                              : refusals::kListFull;
-    std::vector<Decision> decisions = list_and_close();
-    end_invitations(decisions);
+    // Every host forgets the oldest invitation of a full table, even an open one.
+    const Decision* oldest = nullptr;
+    decisions_.for_each(About::invitation, [&](const SignedDecision& known) {
+        if (is_replaced(known.says, invitation.name)) return;  // its end gets today's date
+        if (oldest == nullptr || known.says.decided_ms < oldest->decided_ms) oldest = &known.says;
+    });
+    if (decisions_.count(About::invitation) >= Decisions::kInvitationsKept && oldest != nullptr &&
+        !oldest->is_out)
+        return refusals::kInvitationTooOld;
+    const Result ends = replace_invitations(invitation.name);
+    if (!ends) return ends.error();
+    std::vector<Decision> decisions = *ends;
     Decision open = about(About::invitation, subject_of(invitation.invitation));
+    open.name = invitation.name;
     open.roles = std::move(roles);
     open.decided_ms = std::max(now_ms_, invitation.made_ms);
     open.limit = invitation.until_ms;

@@ -34,12 +34,13 @@ public:
     // Or takes a ban back, or signs the present name of a host that is in. Nothing else replaces a
     // name that was signed: a host that renames itself would get what is sealed for that name.
     Result accept(const SeenHost& host) const;
-    // accept() for a host and a name of which nothing is decided yet, in constant time.
-    Decision admit_first(const SeenHost& host) const;
+    // accept() in constant time, for a name that no host owns. The caller checks the limits.
+    std::vector<Decision> admit(const SeenHost& host) const;
     // Lists who belongs, and turns admission control on.
     std::vector<Decision> list_and_close() const;
-    // The ones before end.
+    // Ends the open invitation of its name, and those that have expired.
     Result invite(const Invite& invitation) const;
+    Result end_invitation(const std::string& name) const;
     Result set_role(const SeenHost& host, const std::string& role, bool has_it,
                     const crypto::NodeId& keeping_host = {}) const;
     // Only these roles publish where the pattern matches; none: everybody.
@@ -57,7 +58,9 @@ private:
     // Those of seen_ that are not listed yet and find room.
     std::vector<const SeenHost*> fitting_hosts() const;
     void close(std::vector<Decision>& decisions) const;
-    void end_invitations(std::vector<Decision>& decisions) const;
+    Decision end_of(const Decision& invitation) const;
+    bool is_replaced(const Decision& invitation, const std::string& name) const;
+    Result replace_invitations(const std::string& name) const;
     void list_roles(const SeenHost& host, std::vector<Decision>& decisions) const;
     std::size_t count_in() const;
     std::string name_to_sign(const SeenHost& host) const;

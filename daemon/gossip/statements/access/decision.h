@@ -33,7 +33,7 @@ struct Decision {
     // about by then.
     std::uint64_t limit = 0;
     std::string subject;             // 32 or 64 bytes of keys, or a pattern
-    std::string name;              // what the host called itself then: for people
+    std::string name;                // what the host called itself then, or an invitation's name
     std::vector<std::string> roles;  // ascending
     Bytes detail;                    // of secrets, and of a change of one role (roles.h)
     std::string user;                // who has ordered it on the keeper's host (user_name.h)

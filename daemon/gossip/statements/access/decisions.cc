@@ -19,7 +19,7 @@ std::size_t most_of(About about) {
 }
 
 // By what they say alone, so that all let go of the same. `later` is so by its subject. An
-// invitation ends those before it: one that is older than all that are kept is over.
+// invitation that is older than all that are kept is over: Deciding::invite() sees to that.
 bool is_needed_less(const Decision& later, const Decision& other) {
     if (later.about == About::admission || later.about == About::invitation)
         return later.decided_ms < other.decided_ms;

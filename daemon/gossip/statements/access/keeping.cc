@@ -6,7 +6,9 @@
 
 #include "base/byte_io.h"
 #include "base/insist.h"
+#include "config/text/typed.h"
 #include "crypto/keeping.h"
+#include "daemon/gossip/statements/access/revision.h"
 #include "daemon/gossip/types/user_name.h"
 #include "wire/signed_bytes.h"
 
@@ -453,6 +455,7 @@ void Keeping::tell_event(const Decision& says) const {
         if (says.is_out) event.text += " everyone";
     } else if (says.about == About::invitation) {
         event.text = says.is_out ? "invitation ended" : "invitation opened";
+        if (!says.name.empty()) event.text += ": " + std::exchange(event.name, "");
         if (!says.is_out && !says.roles.empty()) event.text += ", roles: " + roles_text(says.roles);
         event.other = key_of(says);
     } else if (says.about == About::keeper) {
@@ -553,8 +556,8 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
     INSIST(signer_ != nullptr);
     look_who_has_come(now);
     const Deciding deciding(decisions_, belonging(), now.wall.ms);
-    if (const auto* plan = std::get_if<Populate>(&order))
-        return populate(deciding, *plan, now, user);
+    if (const auto* revision = std::get_if<Revision>(&order))
+        return revise(deciding, *revision, now, user);
     const auto decided = std::visit(
         [&]<typename Kind>(const Kind& what) -> Deciding::Result {
             if constexpr (std::is_same_v<Kind, BanHost>)
@@ -568,6 +571,8 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
                 return deciding.set_topics(what);
             else if constexpr (std::is_same_v<Kind, Invite>)
                 return deciding.invite(what);
+            else if constexpr (std::is_same_v<Kind, EndInvitation>)
+                return deciding.end_invitation(what.name);
             else if constexpr (std::is_same_v<Kind, NoteKeyPutAway>)
                 return std::vector{deciding.about(About::keeper, subject_of(core_.self_id))};
             else
@@ -579,26 +584,27 @@ std::optional<Refusal> Keeping::decide(const Order& order, Now now, std::string_
     return std::nullopt;
 }
 
-std::optional<Refusal> Keeping::populate(const Deciding& deciding, const Populate& plan, Now now,
-                                         std::string_view user) {
-    const bool lists_keeper =
-        std::ranges::count(plan.hosts, core_.self_id, &Populate::Host::id) > 0;
-    if (plan.hosts.size() + (lists_keeper ? 0 : 1) > Decisions::kHostsInMax)
-        return refusals::kTooManyHosts;
-    for (const Populate::Host& host : plan.hosts) {
-        sign({deciding.admit_first({host.id, host.name})}, now, user);
-        for (const std::string& role : host.roles) {
-            const auto decided = deciding.set_role({host.id, ""}, role, true, core_.self_id);
-            if (!decided) return decided.error();
-            sign(*decided, now, user);
-        }
-    }
-    for (const LimitTopics& rule : plan.rules) {
-        const auto decided = deciding.set_topics(rule);
+std::optional<Refusal> Keeping::revise(const Deciding& deciding, const Revision& revision, Now now,
+                                       std::string_view user) {
+    if (const auto refusal = refuse_revision(revision, decisions_, core_.self_id)) return refusal;
+    const auto owners = decisions_.confirmed_names();
+    const auto decide_step = [&](const RevisionStep& step) -> Deciding::Result {
+        if (const auto* ban = std::get_if<BanHost>(&step)) return deciding.ban(seen(ban->host));
+        if (const auto* rule = std::get_if<LimitTopics>(&step)) return deciding.set_topics(*rule);
+        // Without the name that the host has chosen, which a grant would confirm.
+        if (const auto* role = std::get_if<SetRole>(&step))
+            return deciding.set_role({role->host, ""}, role->role, role->has_it, core_.self_id);
+        const auto& [id, name] = std::get<AcceptHost>(step);
+        const SeenHost host{id, name.value_or(""), 0, true};
+        if (owners.contains(config::small_letters(host.name))) return deciding.accept(host);
+        return deciding.admit(host);
+    };
+    for (const RevisionStep& step : steps_of(revision, decisions_)) {
+        const Deciding::Result decided = decide_step(step);
         if (!decided) return decided.error();
         sign(*decided, now, user);
     }
-    sign(deciding.list_and_close(), now, user);
+    if (revision.closes) sign(deciding.list_and_close(), now, user);
     return std::nullopt;
 }
 
@@ -688,6 +694,8 @@ KeepingSnapshot::Host Keeping::describe(const crypto::NodeId& id) const {
     host.by = by_whom(decided);
     host.since_ms = decided != nullptr ? decided->says.decided_ms : known.since_ms;
     host.roles = decisions_.roles_of(id);
+    const SignedDecision* const list = decisions_.find(About::roles, subject_of(id));
+    host.has_invited_roles = !host.roles.empty() && (list == nullptr || list->says.number == 0);
     host.is_keeper = decisions_.find(About::keeper, subject_of(id)) != nullptr;
     host.is_here = is_here(id);
     host.is_passing =
@@ -726,8 +734,8 @@ KeepingSnapshot Keeping::snapshot() const {
         if (says.about == About::topics && !says.is_out)
             result.rules.push_back({says.subject, says.roles});
         if (says.about == About::invitation && !says.is_out)
-            result.invitations.push_back(
-                {key_of(says), says.roles, says.decided_ms, says.limit, says.is_passing});
+            result.invitations.push_back({key_of(says), says.roles, says.decided_ms, says.limit,
+                                          says.is_passing, says.name});
     });
     result.needs_recovery_line = keepers == 1 && !is_put_away;
     std::set<crypto::NodeId> confirmed;

@@ -144,8 +144,8 @@ private:
     void restore(ByteView saved, Now now);
     SeenHost seen(const crypto::NodeId& host) const;
     std::vector<SeenHost> belonging() const;
-    std::optional<Refusal> populate(const Deciding& deciding, const Populate& plan, Now now,
-                                    std::string_view user);
+    std::optional<Refusal> revise(const Deciding& deciding, const Revision& revision, Now now,
+                                  std::string_view user);
     void look_who_has_come(Now now);
     bool is_here(const crypto::NodeId& host) const;
     void tell_who_keeps(Now now);

@@ -40,7 +40,7 @@ public:
     std::optional<Refusal> disconnect(const crypto::NodeId& member) override {
         return call("disconnect " + crypto::to_text(member));
     }
-    std::optional<Refusal> create_network(const std::string& name, std::optional<gossip::Populate>,
+    std::optional<Refusal> create_network(const std::string& name, std::optional<gossip::Revision>,
                                           std::string_view) override {
         if (!error) ++node_status.whole_network_id.bytes[0];
         return call("create " + name);
@@ -91,7 +91,7 @@ public:
     std::optional<Refusal> forget(const crypto::NodeId& member) override {
         return call("forget " + crypto::to_text(member));
     }
-    Result<std::string, Refusal> network_token() const override {
+    Result<std::string, Refusal> network_token(std::string_view = {}) const override {
         if (error) return *error;
         return std::string("hearsay1-token");
     }

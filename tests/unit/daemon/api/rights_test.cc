@@ -164,6 +164,7 @@ constexpr RightsRow kRightsRows[] = {
     {"network.accept", R"("member":"alpha")", kKeepers},
     {"network.role", R"("member":"alpha","name":"ops")", kKeepers},
     {"network.allow", R"("topic":"t","roles":[])", kKeepers},
+    {"network.apply", "", kKeepers},
     {"network.invite", "", kKeepers},
     {"network.keeper", "", kAnybody},
     {"network.keeper", R"("step":"export")", kKeepers},
