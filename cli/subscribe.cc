@@ -8,6 +8,7 @@
 #include "addons/duties/duty.h"
 #include "api/json/reader.h"
 #include "cli/exec/exec.h"
+#include "cli/exec/member_changes.h"
 #include "cli/exec/once_events.h"
 #include "cli/exec/worker.h"
 #include "cli/shared/arguments.h"
@@ -152,7 +153,7 @@ Milliseconds confirm_timeout(const SubscribeOptions& options) {
 
 // Prints what comes until there was enough or the time is over.
 void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimits& limits,
-                const Painter& paint) {
+                const Painter& paint, MemberChanges& members) {
     std::uint64_t seen = 0;
     bool has_gap = false;
     std::vector<std::string> printed;  // and not confirmed
@@ -167,13 +168,13 @@ void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimit
     if (options.is_durable()) os::defer_termination();
     while ((options.count == 0 || seen < options.count) && os::deferred_signal() == 0) {
         const auto item = visit.use([&](Client& client) {
-            auto ready = has_room() ? client.next(0) : std::nullopt;
+            auto ready = has_room() ? members.next(client) : std::nullopt;
             if (ready) return ready;
             confirm_printed(client);  // before waiting, not for each line of a burst
             if (options.follows()) ready = client.next(0);  // tells the daemon
             if (ready || os::deferred_signal() != 0) return ready;
-            wait_for_daemon(client, wait_ms(limits.end));
-            return client.next(0);
+            wait_for_daemon(client, earlier(wait_ms(limits.end), members.wait_ms()));
+            return members.next(client);
         });
         if (!item && limits.end && Clock::now() >= *limits.end) break;
         if (!item) continue;
@@ -215,7 +216,8 @@ std::optional<Clock::time_point> end_of_timeout(const SubscribeOptions& options)
     return Clock::now() + duration_argument("--timeout", options.timeout);
 }
 
-void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals) {
+void listen(Visit& visit, const SubscribeOptions& options, const Globals& globals,
+            MemberChanges members = {}) {
     const ListenLimits limits{options.count, end_of_timeout(options), options.timeout};
     IdleNotice idle(globals.socket, options.queue.value_or(""));
     if (options.is_worker())
@@ -227,9 +229,9 @@ void listen(Visit& visit, const SubscribeOptions& options, const Globals& global
     try {
         if (options.exec)
             run_for_each(visit, exec_options(options), limits, options.subscription(),
-                         once ? &*once : nullptr);
+                         once ? &*once : nullptr, members);
         else
-            print_each(visit, options, limits, globals.paint);
+            print_each(visit, options, limits, globals.paint, members);
     } catch (const Stop&) {
         if (options.is_durable()) flush_confirmations(visit.client());
         // Also if the output has failed, whose reader has probably got the same signal.
@@ -480,8 +482,11 @@ void add_subscribe(CLI::App& app, Globals& globals) {
         check(chosen);
         Visit visit(globals);
         visit.client().set_reconnect(chosen.reconnects);
+        // With --once, the other hosts have handled what this one has missed.
+        const bool tracks = chosen.reconnects && chosen.once.empty();
+        MemberChanges members = tracks ? MemberChanges(globals, visit) : MemberChanges();
         visit.use([](Client& client) { client.events(); });
-        listen(visit, chosen, globals);
+        listen(visit, chosen, globals, std::move(members));
     });
 }
 

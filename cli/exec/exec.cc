@@ -5,6 +5,7 @@
 #include <cstdio>
 
 #include "api/json/reader.h"
+#include "cli/exec/member_changes.h"
 #include "cli/exec/once_events.h"
 #include "cli/exec/retries.h"
 #include "cli/shared/sending.h"
@@ -45,8 +46,13 @@ bool is_newer_than(const hearsay_item& item, Clock::time_point time) {
 // Feeds a pool at its own pace. What it has no room for stays in the daemon.
 class Feeder {
 public:
-    Feeder(Visit& visit, ExecOptions options, Subscription subscription, OnceEvents* once)
-        : visit_(visit), subscription_(subscription), once_(once), pool_(std::move(options)) {
+    Feeder(Visit& visit, ExecOptions options, Subscription subscription, OnceEvents* once,
+           MemberChanges& members)
+        : visit_(visit),
+          subscription_(subscription),
+          once_(once),
+          members_(members),
+          pool_(std::move(options)) {
         if (subscription == Subscription::durable) retries_.emplace(pool_);
     }
 
@@ -89,14 +95,15 @@ private:
             if (is_late && retries_) return;
             const bool reads = wants_more && has_room();
             const auto item = visit_.use([&](Client& client) {
-                return reads ? client.next(0) : std::optional<hearsay_item>();
+                return reads ? members_.next(client) : std::optional<hearsay_item>();
             });
             if (is_late && reads && (!item || is_newer_than(*item, *limits.end))) return;
             if (item) {
                 take(*item);
                 continue;
             }
-            const int end_ms = is_late ? -1 : wait_ms(limits.end);
+            const int end_ms =
+                earlier(is_late ? -1 : wait_ms(limits.end), reads ? members_.wait_ms() : -1);
             wait_beside(pool_, visit_.client(),
                         earlier(end_ms, retries_ ? retries_->wait_ms() : -1), reads, once_);
         }
@@ -126,6 +133,7 @@ private:
     Visit& visit_;
     Subscription subscription_;
     OnceEvents* once_;
+    MemberChanges& members_;
     ExecPool pool_;
     std::optional<Retries> retries_;
     std::uint64_t seen_ = 0;
@@ -176,8 +184,8 @@ bool is_real_gap(const hearsay_item& item) {
 Stop had_gaps() { return {kExitRefused, "not everything has arrived, as reported before"}; }
 
 void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
-                  Subscription subscription, OnceEvents* once) {
-    Feeder feeder(visit, std::move(options), subscription, once);
+                  Subscription subscription, OnceEvents* once, MemberChanges& members) {
+    Feeder feeder(visit, std::move(options), subscription, once, members);
     feeder.run(limits);
 }
 

@@ -9,6 +9,7 @@
 
 namespace hearsay::client {
 
+class MemberChanges;
 class OnceEvents;
 
 // When to stop listening.
@@ -45,6 +46,6 @@ enum class Subscription {
 // it. At the end it waits for those under way. Stops with 1 after a real gap, if a command has
 // failed for good, or if fewer than wanted came.
 void run_for_each(Visit& visit, ExecOptions options, const ListenLimits& limits,
-                  Subscription subscription, OnceEvents* once);
+                  Subscription subscription, OnceEvents* once, MemberChanges& members);
 
 }  // namespace hearsay::client

@@ -11,6 +11,7 @@ import tomllib
 import unittest
 
 from support.documents import ROOT, printed
+from support.harness import alive
 from support.ports import reserve_port
 from support.typed import Typed
 from support.waiting import eventually
@@ -83,6 +84,36 @@ class Page(WithScripts):
         eventually(lambda: "add" in self.said(self.alpha), "the return")
         self.assertEqual([line.split("\t")[0] for line in self.said(self.alpha).splitlines()],
                          ["remove member-leave: beta", "add member-join: beta"])
+
+    def test_the_unit_reports_who_came_and_went_while_the_daemon_was_stopped(self):
+        gamma, delta = self.daemon("gamma").start(), self.daemon("delta").start()
+        token = self.alpha.call("network.token")["token"]
+        gamma.call("network.join", token=token, seeds=[self.alpha.address(), self.beta.address()])
+        eventually(lambda: "gamma" in alive(self.alpha) & alive(self.beta), "gamma")
+        self.type(self.alpha, "hearsay events --reconnect --json > events & " + self.line_of_unit("ExecStart"))
+        eventually(lambda: self.alpha.call("status")["api"]["subscribers"] == 2, "the subscriptions")
+        self.alpha.stop()
+        self.beta.call("tags.set", tags=["role=db"])
+        gamma.stop()
+        delta.call("network.join", token=token, seeds=[self.beta.address()])
+        self.alpha.start().call("connect", address=self.beta.address())
+
+        def runs():
+            return sorted(re.findall(r"^((?:add|remove) .*)\t127.0.0.1$", self.said(self.alpha), re.M))
+        eventually(lambda: "remove member-leave: gamma" in runs() and "add member-join: delta" in runs(), "both")
+        self.assertEqual(runs(), ["add member-join: delta", "remove member-leave: gamma"])
+
+        def events():
+            lines = map(json.loads, (self.alpha.folder / "events").read_text().split("\n")[:-1])
+            return sorted((line["event"], line["name"]) for line in lines if line["event"].startswith("member_"))
+        eventually(lambda: events() == [("member_joined", "delta"), ("member_left", "gamma"),
+                                        ("member_updated", "beta")], "the same, and the new tag")
+
+    def test_a_member_that_only_the_event_knows_gets_its_line(self):
+        last = {"id": "gone", "name": "web7", "addresses": ["192.0.2.7:4327"], "tags": {"role": "web"}}
+        line = f"HEARSAY_EVENT=member_failed HEARSAY_MEMBER=gone {AS_SERF} cat"
+        said = self.finish(self.alpha, self.type(self.alpha, line, json.dumps({"last": last})), line)
+        self.assertEqual(said, "web7\t192.0.2.7\tweb\trole=web\n")
 
     def test_a_script_that_fails_fails_the_run_and_the_next_script_still_runs(self):
         line = f"HEARSAY_EVENT=member_joined {AS_SERF} 'exit 7' 'echo second'"
