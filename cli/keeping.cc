@@ -8,6 +8,7 @@
 #include "api/kept.h"
 #include "api/rules.h"
 #include "api/run.h"
+#include "cli/network_difference.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/incomplete.h"
 #include "cli/shared/secret_output.h"
@@ -112,8 +113,7 @@ void add_one_or_many(Json& request, const std::string& key, const api::Texts& wo
 }
 
 // Revoking a mistyped role would succeed, and leave the hosts with the real one.
-void refuse_unknown_role(Visit& visit, const KeepingOptions& options) {
-    const auto rules = visit.ask<api::Rules>();
+void refuse_unknown_role(const api::Rules& rules, const KeepingOptions& options) {
     const auto names_role = [&](const auto& entry) {
         return std::ranges::count(entry.roles, options.role) > 0;
     };
@@ -126,15 +126,37 @@ void refuse_unknown_role(Visit& visit, const KeepingOptions& options) {
                                  "roles. To revoke it anyway, add --yes"};
 }
 
+// Returns the roles and the confirmed name of each of these hosts that is listed.
+Json grants_of(const api::Rules& rules, const Json& keys) {
+    std::map<std::string, Json> grants;
+    for (const api::ListedHost& host : rules.hosts)
+        if (std::count(keys.begin(), keys.end(), host.id) > 0)
+            grants[host.id] = Json::array({host.roles, host.is_confirmed});
+    return grants;
+}
+
+void tell_acl_change(Visit& visit, const api::Rules& before, const KeepingOptions& options,
+                     const api::Texts& roles) {
+    const auto after = visit.ask<api::Rules>();
+    const std::set<std::string> given = roles_given_in(after);
+    for (const std::string& role : roles)
+        if (!given.contains(role)) warn_once(unknown_role_text(role, given));
+    if (options.is_json) print_json({{"changed", acls_of(before) != acls_of(after)}});
+}
+
 void set_role(const Globals& globals, const KeepingOptions& options) {
     Visit visit(globals);
-    if (options.is_removed && !options.is_sure) refuse_unknown_role(visit, options);
+    const auto before = visit.ask<api::Rules>();
+    if (options.is_removed && !options.is_sure) refuse_unknown_role(before, options);
     Json request{{"name", options.role}, {"on", !options.is_removed}};
     add_one_or_many(request, "member", options.hosts);
     const Json reply = visit.ask("network.role", request);
-    if (options.is_removed) return;
     const Json keys =
         reply.contains("members") ? reply.at("members") : Json::array({reply.at("member")});
+    if (options.is_json)
+        print_json(
+            {{"changed", grants_of(before, keys) != grants_of(visit.ask<api::Rules>(), keys)}});
+    if (options.is_removed) return;
     for (std::size_t i = 0; i < keys.size(); ++i)
         list_standing_orders(visit, options.hosts.at(i), keys[i]);
 }
@@ -148,7 +170,10 @@ void allow(const Globals& globals, const KeepingOptions& options) {
     const std::string prefix(has_prefix ? config::kAclAnswerPrefix : "");
     Json request{{"topic", prefix + options.topic}, {"roles", options.roles}};
     if (options.is_sure) request["sure"] = true;
-    Visit(globals).ask("network.allow", request);
+    Visit visit(globals);
+    const auto before = visit.ask<api::Rules>();
+    visit.ask("network.allow", request);
+    tell_acl_change(visit, before, options, options.roles);
 }
 
 // The new limits come first, so that the role is never free in between.
@@ -157,6 +182,7 @@ void restrict_role(const Globals& globals, const KeepingOptions& options) {
         throw Stop{kExitUsage,
                    "give one or more topics on which the role may publish, or --remove"};
     Visit visit(globals);
+    const auto before = visit.ask<api::Rules>();
     std::set<std::string> wanted;
     for (const std::string& topic : options.topics) {
         if (topic.empty()) throw Stop{kExitUsage, "a topic is empty"};
@@ -176,6 +202,8 @@ void restrict_role(const Globals& globals, const KeepingOptions& options) {
             visit.ask("network.allow", {{"topic", rule.topic}, {"roles", Json::array()}});
     }
     if (!was_restricted) advise("The role " + printable(options.role) + " was not restricted.\n");
+    tell_acl_change(visit, before, options,
+                    wanted.empty() ? api::Texts() : api::Texts{options.role});
 }
 
 void print_acls(const std::vector<api::TopicRule>& acls, const Painter& paint) {
@@ -202,9 +230,15 @@ std::string joining_text(const api::Rules& rules) {
     if (rules.invitations.empty())
         return "nobody, until `" + config::hint::sudo() +
                "hearsay network token --new`; others wait to be accepted";
-    const std::optional<std::string>& until = rules.invitations.front().until;
-    return "with the newest token" + (until ? " until " + printable(*until) : "") +
-           "; others wait to be accepted";
+    std::string text;
+    for (const api::Invitation& open : rules.invitations) {
+        text +=
+            open.name.empty() ? "with the newest token" : "with the token " + printable(open.name);
+        if (!open.roles.empty()) text += " as " + comma_list(open.roles);
+        if (open.until) text += " until " + printable(*open.until);
+        text += rules.invitations.size() > 1 ? ";\n         " : "; ";
+    }
+    return text + "others wait to be accepted";
 }
 
 std::string keeper_text(const api::Rules& rules) {
@@ -353,6 +387,9 @@ void add_keeping(CLI::App& network, Globals& globals) {
         "Topics on which the role may publish, or patterns with * and ? (quote them)");
     limit.app.add_flag("--remove", limit.options.is_removed,
                        "Remove the role's restriction to certain topics");
+
+    for (const KeepingVerb& verb : {role, rule, limit})
+        add_json_flag(verb.app, verb.options.is_json);
 
     const KeepingVerb rules =
         add_verb(network, globals, "rules",

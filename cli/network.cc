@@ -7,6 +7,7 @@
 #include "cli/network_plan.h"
 #include "cli/shared/arguments.h"
 #include "cli/shared/secret_output.h"
+#include "cli/shared/sending.h"
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
@@ -31,6 +32,8 @@ struct NetworkOptions {
     std::string expires;
     bool is_new = false;
     bool is_passing = false;
+    std::optional<std::string> invitation;  // its name
+    bool revokes = false;
     std::vector<std::string> seeds;
     bool is_json = false;
 };
@@ -46,16 +49,17 @@ void create(const Globals& globals, const NetworkOptions& options) {
     const config::NetworkPlan plan =
         has_plan ? load_plan(options.plan_file) : config::NetworkPlan{};
     Visit visit(globals);
-    Json reply = has_plan ? create_from_plan(visit, options.name, plan, options.plan_file)
+    std::string problems;
+    Json reply = has_plan ? create_from_plan(visit, options.name, plan, options.plan_file, problems)
                           : visit.ask("network.create", {{"name", options.name}});
     std::string advice =
-        has_plan ? "The join token admits the hosts in the file. On each of them, run: " +
-                       config::hint::sudo() + "hearsay network join --replace\n"
-                 : "Anyone who has the join token can join. On the other hosts, run: " +
-                       config::hint::sudo() + "hearsay network join\n";
+        has_plan && visit.ask<api::Rules>().is_closed
+            ? "The join token admits the hosts in the file. On each of them, run: " +
+                  config::hint::sudo() + "hearsay network join --replace\n"
+            : "Anyone who has the join token can join. On the other hosts, run: " +
+                  config::hint::sudo() + "hearsay network join\n";
     if (reply.contains("recovery")) advice += recovery_advice(reply["recovery"].get<std::string>());
     reply.erase("recovery");
-    const std::string problems = create_planned_queues(visit, plan);
     print_token(reply, options.is_json, advice);
     if (!problems.empty())
         throw Stop{kExitRefused,
@@ -144,22 +148,44 @@ CLI::App& add(CLI::App& parent, Globals& globals, const char* name, const char* 
     return verb;
 }
 
+// Someone who replaces a leaked token has to learn that other tokens still work.
+std::string other_invitations(Visit& visit, const NetworkOptions& options) {
+    std::vector<std::string> names;
+    for (const api::Invitation& open : visit.ask<api::Rules>().invitations)
+        if (open.name != options.invitation.value_or(""))
+            names.push_back(open.name.empty() ? "the one without a name" : printable(open.name));
+    return names.empty() ? "" : "These invitations stay valid: " + all_of(names) + ".\n";
+}
+
 void invite(Visit& visit, const NetworkOptions& options) {
     Json request{{"roles", options.roles}, {"passing", options.is_passing}};
     if (!options.expires.empty())
         request["lifetime"] =
             std::chrono::duration<double>(duration_argument("--expires", options.expires)).count();
-    print_token(
-        visit.ask("network.invite", request), options.is_json,
-        "Anyone who has this token can join; older tokens no longer work. On the new host, run: " +
-            config::hint::sudo() + "hearsay network join\n");
+    if (options.invitation) request["name"] = *options.invitation;
+    const Json reply = visit.ask("network.invite", request);
+    const std::string others = other_invitations(visit, options);
+    print_token(reply, options.is_json,
+                std::string("Anyone who has this token can join; ") +
+                    (others.empty() ? "older tokens" : "the tokens that it replaces") +
+                    " no longer work. On the new host, run: " + config::hint::sudo() +
+                    "hearsay network join\n" + others);
 }
 
 void token(const Globals& globals, const NetworkOptions& options) {
     Visit visit(globals);
     if (options.is_new) return invite(visit, options);
-    const Json reply = visit.ask("network.token");
-    print_token(reply, options.is_json, admission_advice(visit));
+    Json request = Json::object();
+    if (options.invitation) request["name"] = *options.invitation;
+    if (options.revokes) {
+        request["revoke"] = true;
+        visit.ask("network.invite", request);
+        if (options.is_json) print_json({{"changed", true}});
+        return advise("Revoked. The hosts that have joined with it stay admitted.\n" +
+                      other_invitations(visit, options));
+    }
+    const Json reply = visit.ask("network.token", request);
+    print_token(reply, options.is_json, options.invitation ? "" : admission_advice(visit));
 }
 
 // Says what is trusted now, so that the operator sees it if that is not the expected network.
@@ -211,9 +237,9 @@ void add_network(CLI::App& app, Globals& globals) {
                     "Name of the network: 1 to 32 characters of a-z, 0-9 and -")
         ->required();
     creating
-        .add_option(
-            "--from", options->plan_file,
-            "Take the hosts, roles and ACLs from a file that `hearsay network export` has written")
+        .add_option("--from", options->plan_file,
+                    "Take the hosts, roles, ACLs and queues from a file like that of `hearsay "
+                    "network export`")
         ->type_name("FILE");
     add(parent, globals, "open", "Join an open network by name; anyone can join it", open, &options,
         false)
@@ -240,7 +266,16 @@ void add_network(CLI::App& app, Globals& globals) {
             &options, true);
     CLI::Option* fresh = printing.add_flag("--new", options->is_new,
                                            "Create an invitation token, which admits hosts without "
-                                           "approval, and revoke earlier invitations");
+                                           "approval, and revoke the earlier one of its --name");
+    printing
+        .add_option("--name", options->invitation,
+                    "Print, create or revoke the invitation with this name; invitations with "
+                    "different names are valid side by side")
+        ->type_name("NAME");
+    printing
+        .add_flag("--revoke", options->revokes,
+                  "Revoke the invitation; the hosts that have joined with it stay admitted")
+        ->excludes(fresh);
     printing
         .add_option("--role", options->roles,
                     "Grant this role to each host that joins with the invitation")
@@ -256,7 +291,7 @@ void add_network(CLI::App& app, Globals& globals) {
         ->needs(fresh);
     add(parent, globals, "show", "Show the network that this host is in", show_network, &options,
         true);
-    add(parent, globals, "export", "Print the hosts, names, roles and ACLs as a file",
+    add(parent, globals, "export", "Print the hosts, names, roles, bans and ACLs as a file",
         export_network, &options, false)
         .add_flag("--queues", options->with_queues,
                   "Also export the settings of the durable queues, without their jobs");
@@ -265,6 +300,7 @@ void add_network(CLI::App& app, Globals& globals) {
         .add_flag("--yes", options->is_confirmed, kLeaveJobsHelp);
     add(parent, globals, "trust", "Trust the roles of the current network on this host",
         trust_network, &options, true);
+    add_apply(parent, globals);
     add_rotate(parent, globals);
     add_keeping(parent, globals);
 }

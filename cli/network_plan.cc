@@ -8,7 +8,6 @@
 
 #include "api/rules.h"
 #include "api/status.h"
-#include "cli/backup/queue_settings.h"
 #include "cli/shared/incomplete.h"
 #include "cli/shared/sending.h"
 #include "config/text/hint.h"
@@ -20,8 +19,10 @@ namespace {
 constexpr std::size_t kPlanSizeMax = std::size_t{4} << 20;
 
 std::string comment_on(const api::ListedHost& host) {
-    std::string text = "# " + printable(host.name) + (host.is_online ? ", online" : ", offline");
+    std::string text = "# " + printable(host.name.empty() ? host.short_id : host.name) +
+                       (host.is_online ? ", online" : ", offline");
     if (host.is_keeper) text += ", a keeper";
+    if (host.has_invited_roles) text += ", with the roles of its invitation";
     if (host.since) text += ", since " + printable(*host.since);
     return text + "\n";
 }
@@ -57,20 +58,22 @@ void print_plan(Visit& visit, bool with_queues) {
     std::string text = "# Hosts, names, roles and ACLs of the network " + printable(network->name) +
                        ".\n# Anyone with its admin key may have added any of them: delete what you "
                        "do not recognise.\n";
+    const auto queues = visit.ask<api::Queues>();
+    if (with_queues && queues.queues.empty()) text += "\nqueue = []\n";
     for (const api::ListedHost& host : rules.hosts) {
         text.append("\n").append(comment_on(host));
         if (host.standing == api::Standing::in)
-            text += config::to_text(config::NetworkPlan::Host{
-                host.id, host.is_confirmed ? host.listed_name : "", host.roles});
+            text += config::to_text(
+                "host", {host.id, host.is_confirmed ? host.listed_name : "", host.roles});
+        else if (host.standing == api::Standing::out)
+            text += config::to_text("ban", {host.id, ""});
         else
-            text.append("# Left out, as it is ")
-                .append(host.standing == api::Standing::out ? "banned: " : "not admitted: ")
-                .append(printable(host.id))
-                .append("\n");
+            text += "# Left out, as it is not admitted: " + printable(host.id) + "\n";
     }
-    for (const api::TopicRule& rule : rules.topics)
-        text.append("\n").append(config::to_text(config::NetworkPlan::Acl{rule.topic, rule.roles}));
-    const auto queues = visit.ask<api::Queues>();
+    std::vector<config::NetworkPlan::Acl> acls;
+    acls.reserve(rules.topics.size());
+    for (const api::TopicRule& rule : rules.topics) acls.push_back({rule.topic, rule.roles});
+    text += config::to_text(acls);
     if (with_queues)
         for (const api::Queue& queue : queues.queues) text += table_of_queue(queue);
     if (!queues.queues.empty())
@@ -85,7 +88,7 @@ void print_plan(Visit& visit, bool with_queues) {
 }
 
 config::NetworkPlan load_plan(const std::string& file) {
-    std::ifstream input(file, std::ios::binary);
+    std::ifstream input(file == "-" ? "/dev/stdin" : file, std::ios::binary);
     std::string text(kPlanSizeMax + 1, '\0');
     if (input) input.read(text.data(), static_cast<std::streamsize>(text.size()));
     if (!input.is_open() || input.bad())
@@ -95,41 +98,16 @@ config::NetworkPlan load_plan(const std::string& file) {
         throw Stop{kExitRefused, printable(file) + " is larger than 4 MiB"};
     std::vector<config::Problem> problems;
     config::NetworkPlan plan = config::read_network_plan(text, file, problems);
-    if (!problems.empty()) throw Stop{kExitRefused, printable(config::to_text(problems.front()))};
+    if (!problems.empty()) stop_with(problems);
     return plan;
 }
 
-Json create_from_plan(Visit& visit, const std::string& name, const config::NetworkPlan& plan,
-                      const std::string& file) {
-    unsigned line = 0;
-    try {
-        for (const config::NetworkPlan::Host& host : plan.hosts) {
-            line = host.line;
-            visit.ask("network.plan",
-                      {{"member", host.key}, {"name", host.name}, {"roles", host.roles}});
-        }
-        for (const config::NetworkPlan::Acl& acl : plan.acls) {
-            line = acl.line;
-            visit.ask("network.plan", {{"topic", acl.topic}, {"roles", acl.roles}});
-        }
-    } catch (Stop& stop) {
-        stop.text = printable(config::to_text(config::Problem{file, line, 0, "", ""})) + stop.text +
-                    "; no network was created";
-        throw;
-    }
-    return visit.ask("network.create", {{"name", name}});
-}
-
-std::string create_planned_queues(Visit& visit, const config::NetworkPlan& plan) {
-    std::string problems;
-    for (const config::NetworkPlan::Queue& queue : plan.queues) {
-        try {
-            create_saved_queue(visit, queue);
-        } catch (const Stop& stop) {
-            problems += "\n  " + printable(queue.name) + ": " + stop.text;
-        }
-    }
-    return problems;
+void stop_with(const std::vector<config::Problem>& problems) {
+    constexpr std::size_t kShownMax = 20;
+    std::string text;
+    for (std::size_t i = 0; i < std::min(problems.size(), kShownMax); ++i)
+        text.append(printable(config::to_text(problems[i]))).append("\n");
+    throw Stop{kExitRefused, text + "Nothing was changed."};
 }
 
 std::string advice_on_jobs(Visit& visit) {

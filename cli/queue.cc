@@ -57,7 +57,7 @@ struct ChangedJobs {
 // Scripts read standard output, so it keeps its one line.
 void tell_changed(const QueueOptions& options, const ChangedJobs& changed, const char* done) {
     if (options.is_json) {
-        Json told{{"count", changed.count}};
+        Json told{{"count", changed.count}, {"changed", changed.count > 0}};
         if (changed.running > 0) told["running"] = changed.running;
         if (changed.delayed > 0) told["delayed"] = changed.delayed;
         return print_json(told);
@@ -116,12 +116,34 @@ Json settings_of(const QueueOptions& options) {
     return request;
 }
 
+// Returns what an operator has chosen for the queue, or null if there is no such queue.
+Json definition_of(Visit& visit, const std::string& name) {
+    const std::vector<api::Queue> queues = visit.ask<api::Queues>().queues;
+    const auto queue = std::ranges::find(queues, name, &api::Queue::name);
+    if (queue == queues.end()) return {};
+    std::set<std::string> holders;
+    if (queue->has_named_holders)
+        for (const api::QueueHolder& holder : queue->holders) holders.insert(holder.id);
+    return Json::array({queue_request(name, api::changes_between({}, *queue)), queue->topics,
+                        queue->is_paused, holders});
+}
+
+// With --json, prints what `change` returns, and whether the queue is different afterwards.
+void change_queue(const Globals& globals, const QueueOptions& options, const auto& change) {
+    Visit visit(globals);
+    const Json before = options.is_json ? definition_of(visit, options.queue) : Json();
+    Json reply = change(visit);
+    if (!options.is_json) return;
+    reply["changed"] = definition_of(visit, options.queue) != before;
+    print_json(reply);
+}
+
 void create_queue(const Globals& globals, const QueueOptions& options) {
     Json request = settings_of(options);
     if (!options.since.empty())
         request["since"] = seconds_in(ago_argument("--since", options.since));
-    const Json reply = Visit(globals).ask("queue.create", request);
-    if (options.is_json) print_json(reply);
+    change_queue(globals, options,
+                 [&](Visit& visit) { return visit.ask("queue.create", request); });
 }
 
 // A daemon of 0.6.0 refuses the key "force", and does without it what the key allows.
@@ -139,27 +161,33 @@ void set_queue(const Globals& globals, const QueueOptions& options) {
     if (request.size() == 1)
         throw Stop{kExitUsage,
                    "nothing to set: give patterns, or an option of `hearsay queue set --help`"};
-    Visit visit(globals);
-    const Json reply =
-        options.is_sure ? ask_forced(visit, "queue.set", request) : visit.ask("queue.set", request);
-    if (options.is_json) print_json(reply);
+    change_queue(globals, options, [&](Visit& visit) {
+        return options.is_sure ? ask_forced(visit, "queue.set", request)
+                               : visit.ask("queue.set", request);
+    });
+}
+
+void set_paused(const Globals& globals, const QueueOptions& options, bool is_paused) {
+    change_queue(globals, options, [&](Visit& visit) {
+        visit.ask(is_paused ? "queue.pause" : "queue.resume", {{"queue", options.queue}});
+        return Json{{"paused", is_paused}};
+    });
+    if (!options.is_json)
+        std::puts(is_paused ? "Paused. Running jobs finish, and new ones wait." : "Resumed.");
 }
 
 void pause_queue(const Globals& globals, const QueueOptions& options) {
-    Visit(globals).ask("queue.pause", {{"queue", options.queue}});
-    if (options.is_json) return print_json({{"paused", true}});
-    std::puts("Paused. Running jobs finish, and new ones wait.");
+    set_paused(globals, options, true);
 }
 
 void resume_queue(const Globals& globals, const QueueOptions& options) {
-    Visit(globals).ask("queue.resume", {{"queue", options.queue}});
-    if (options.is_json) return print_json({{"paused", false}});
-    std::puts("Resumed.");
+    set_paused(globals, options, false);
 }
 
 void release_jobs(const Globals& globals, const QueueOptions& options) {
-    const Json reply = Visit(globals).ask(
-        "queue.release", {{"queue", options.queue}, {"member", options.publisher}});
+    Json reply = Visit(globals).ask("queue.release",
+                                    {{"queue", options.queue}, {"member", options.publisher}});
+    reply["changed"] = true;  // a repeated release lasts longer
     if (options.is_json) return print_json(reply);
     std::printf(
         "Its jobs will run when they are due. For those that have failed already: `hearsay queue "
@@ -180,11 +208,10 @@ Json delete_if_empty(Visit& visit, const std::string& name) {
 }
 
 void delete_queue(const Globals& globals, const QueueOptions& options) {
-    Visit visit(globals);
-    const Json request{{"queue", options.queue}};
-    const Json reply = options.is_sure ? ask_forced(visit, "queue.delete", request)
-                                       : delete_if_empty(visit, options.queue);
-    if (options.is_json) print_json(reply);
+    change_queue(globals, options, [&](Visit& visit) {
+        return options.is_sure ? ask_forced(visit, "queue.delete", {{"queue", options.queue}})
+                               : delete_if_empty(visit, options.queue);
+    });
 }
 
 // The library calls this every two seconds of a long change. The visit's own connection waits for
@@ -305,6 +332,7 @@ void retire_host(const Globals& globals, const QueueOptions& options) {
                          ? Clock::time_point::max()
                          : Clock::now() + duration_argument("--timeout", options.timeout);
     Visit visit(globals);
+    const bool was_retired = visit.ask<api::Queues>().is_retired;
     for (auto tell_at = Clock::now();; std::this_thread::sleep_for(kRetirePause)) {
         const auto left =
             visit.ask("queue.retire", {{"on", !options.is_undo}}).at("jobs").get<std::uint64_t>();
@@ -316,7 +344,9 @@ void retire_host(const Globals& globals, const QueueOptions& options) {
         advise("Handing over " + jobs_text(left) + "...\n");
         tell_at = Clock::now() + kProgressPause;
     }
-    if (options.is_json) return print_json({{"retired", !options.is_undo}});
+    if (options.is_json)
+        return print_json(
+            {{"retired", !options.is_undo}, {"changed", was_retired == options.is_undo}});
     std::puts(options.is_undo ? "This host can hold queues again."
                               : "Other hosts have all jobs. This host may go once its workers and "
                                 "publishers have stopped.");

@@ -1,16 +1,20 @@
 #include "config/network_plan.h"
 
 #include <algorithm>
-#include <set>
+#include <map>
+#include <optional>
 #include <utility>
 
+#include "api/names.h"
 #include "config/parse.h"
+#include "config/queue_options.h"
+#include "config/text/acl.h"
 #include "config/text/duration.h"
-#include "config/text/pattern_doubt.h"
 #include "config/text/suggest.h"
 #include "config/text/toml.h"
 #include "config/text/typed.h"
 #include "config/toml_value.h"
+#include "config/validate.h"
 #include "crypto/ids.h"
 
 namespace hearsay::config {
@@ -18,18 +22,14 @@ namespace {
 
 using SettingKind = api::QueueSetting::Kind;
 
-constexpr std::uint64_t kNanosecondsPerSecond = 1'000'000'000;
+// The daemon has the same limits. Here they let the whole file be checked before anything changes.
+constexpr std::size_t kPlanRolesMax = 8, kPlanRoleSizeMax = 32, kPlanQueueNameSizeMax = 64,
+                      kPlanPatternSizeMax = 255;
 
-std::string plan_key_of(const api::QueueSetting& setting) {
-    return setting.name + std::string(setting.kind == SettingKind::duration ? "_seconds" : "");
-}
-
-// A duration is rounded up to seconds.
-std::string plan_value_of(const api::QueueSetting& setting, std::uint64_t value) {
-    if (setting.kind == SettingKind::flag) return "true";
-    if (setting.kind == SettingKind::rate) return toml_string(format_job_rate(value));
-    const bool is_duration = setting.kind == SettingKind::duration;
-    return std::to_string(is_duration ? (value - 1) / kNanosecondsPerSecond + 1 : value);
+bool is_word_of(std::string_view word, std::string_view signs, std::size_t size_max) {
+    return !word.empty() && word.size() <= size_max && std::ranges::all_of(word, [&](char c) {
+        return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || signs.find(c) != signs.npos;
+    });
 }
 
 class PlanReading {
@@ -38,22 +38,35 @@ public:
         : file_(file), problems_(problems) {}
 
     void read(const Value& tables) {
-        if (tables.name == "queue" && tables.type == ValueType::list) {
-            for (const Value& table : tables.items) read_queue(table);
+        const std::string& kind = tables.name;
+        if (kind == "network") {
+            plan_.network = trimmed(text_of(tables));
             return;
         }
-        if ((tables.name != "host" && tables.name != "acl") || tables.type != ValueType::list)
+        const std::vector<std::string_view> kinds{"host", "ban", "acl", "restrict", "queue"};
+        if (std::ranges::count(kinds, kind) == 0 || tables.type != ValueType::list)
             return report(tables,
-                          "this file has only [[host]] and [[acl]] tables, and [[queue]] tables");
-        for (const Value& table : tables.items)
-            tables.name == "host" ? read_host(table) : read_acl(table);
+                          "this file has only `network`, and the tables [[host]], [[ban]], "
+                          "[[acl]], [[restrict]] and [[queue]]");
+        plan_.has_queues |= kind == "queue";
+        for (const Value& table : tables.items) {
+            if (kind == "host") {
+                plan_.hosts.push_back(read_host(table, {"key", "name", "roles"}));
+                require_once(table, "name", small_letters(plan_.hosts.back().name));
+            }
+            if (kind == "ban") plan_.bans.push_back(read_host(table, {"key", "name"}));
+            if (kind == "acl") read_acl(table);
+            if (kind == "restrict") read_restriction(table);
+            if (kind == "queue") read_queue(table);
+        }
     }
 
     NetworkPlan take() { return std::move(plan_); }
 
 private:
     void report(const Value& at, std::string what) {
-        problems_.push_back({file_, at.line, at.column, shown(at.name), std::move(what)});
+        const std::string key = at.name.empty() ? "" : shown(at.name);
+        problems_.push_back({file_, at.line, at.column, key, std::move(what)});
     }
 
     void check_keys(const Value& table, const std::vector<std::string_view>& known) {
@@ -83,14 +96,28 @@ private:
         return texts;
     }
 
-    // An empty value if the key is missing.
-    Value value_at(const Value& table, const std::string& key, ValueType type) {
-        const auto found = std::ranges::find(table.items, key, &Value::name);
-        if (found == table.items.end()) return {};
-        if (found->type != type)
-            report(*found, "is " + describe(*found) + ", not " + std::string(to_text(type)));
-        if (found->integer < 0) report(*found, "must not be negative");
-        return *found;
+    std::vector<std::string> checked_roles(const Value& table, std::vector<std::string> roles) {
+        std::ranges::sort(roles);
+        roles.erase(std::unique(roles.begin(), roles.end()), roles.end());
+        for (const std::string& role : roles)
+            if (!is_word_of(role, "-", kPlanRoleSizeMax))
+                report(table, in_quotes(role) + " is no role, which has 1 to 32 of a-z, 0-9 and -");
+        if (roles.size() > kPlanRolesMax) report(table, "a table has at most 8 roles");
+        return roles;
+    }
+
+    void check_pattern(const Value& table, const std::string& pattern) {
+        const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
+        if (pattern.empty() || pattern.size() > kPlanPatternSizeMax ||
+            std::ranges::any_of(pattern, is_control))
+            report(table, in_quotes(pattern) +
+                              " is no topic, which has 1 to 255 bytes and no control character");
+    }
+
+    bool flag_of(const Value& value) {
+        if (value.type != ValueType::boolean)
+            report(value, "is " + describe(value) + ", not true or false");
+        return value.flag;
     }
 
     void require_once(const Value& table, const std::string& kind, const std::string& word) {
@@ -98,62 +125,117 @@ private:
             report(table, "the " + kind + " " + in_quotes(word) + " appears in two tables");
     }
 
-    void read_host(const Value& table) {
-        check_keys(table, {"key", "name", "roles"});
+    NetworkPlan::Host read_host(const Value& table, const std::vector<std::string_view>& keys) {
+        check_keys(table, keys);
         NetworkPlan::Host host{small_letters(trimmed(text_at(table, "key"))),
-                               text_at(table, "name"), texts_at(table, "roles"), table.line};
-        if (!crypto::node_id_from_text(host.key))
-            report(table, "a [[host]] needs its full key, as `hearsay key show` prints it there");
+                               text_at(table, "name"),
+                               checked_roles(table, texts_at(table, "roles")), table.line};
+        // An empty key, as from an unset variable of a template, must not pass for none.
+        const bool has_key = std::ranges::count(table.items, "key", &Value::name) > 0;
+        if (has_key ? !crypto::node_id_from_text(host.key) : host.name.empty())
+            report(table,
+                   "a host needs a name, or its full key as `hearsay key show` prints it there");
+        if (!host.name.empty() && !is_valid_node_name(host.name))
+            report(table, in_quotes(host.name) +
+                              " is no host's name, which has 1 to 63 letters, digits and . _ -");
         require_once(table, "key", host.key);
-        require_once(table, "name", small_letters(host.name));
-        plan_.hosts.push_back(std::move(host));
+        return host;
     }
 
+    void add_acl(const Value& table, const std::string& subject, std::vector<std::string> roles) {
+        check_pattern(table, subject);
+        require_once(table, "topic", subject);
+        plan_.acls.push_back({subject, checked_roles(table, std::move(roles)), table.line});
+    }
+
+    // Stored exports have a restriction as an ACL with its reserved subject.
     void read_acl(const Value& table) {
-        check_keys(table, {"topic", "roles"});
-        NetworkPlan::Acl acl{text_at(table, "topic"), texts_at(table, "roles"), table.line};
-        if (acl.topic.empty() || acl.roles.empty())
-            report(table, "an [[acl]] needs a topic and roles");
-        require_once(table, "topic", acl.topic);
-        plan_.acls.push_back(std::move(acl));
+        check_keys(table, {"topic", "roles", "answer"});
+        const std::string topic = text_at(table, "topic");
+        const auto roles = texts_at(table, "roles"), responders = texts_at(table, "answer");
+        // An empty list could mean nobody, but would be stored as everybody.
+        const bool has_empty_list = std::ranges::any_of(table.items, [](const Value& item) {
+            return item.type == ValueType::list && item.items.empty();
+        });
+        if (topic.empty() || has_empty_list || (roles.empty() && responders.empty()))
+            return report(table, "an [[acl]] needs a topic and roles, and no list may be empty");
+        if (!roles.empty()) add_acl(table, topic, roles);
+        if (!responders.empty()) add_acl(table, std::string(kAclAnswerPrefix) + topic, responders);
     }
 
-    // Returns 0 if the key is missing, which stands for the default.
-    std::uint64_t setting_at(const Value& table, const api::QueueSetting& setting) {
-        const std::string key = plan_key_of(setting);
-        if (setting.kind == SettingKind::flag)
-            return value_at(table, key, ValueType::boolean).flag ? 1 : 0;
-        const auto found = std::ranges::find(table.items, key, &Value::name);
-        if (found == table.items.end()) return 0;
-        if (setting.kind == SettingKind::rate) {
-            const auto per_day = parse_job_rate(found->text);
-            if (!per_day) report(*found, std::string(job_rate_problem(per_day.error())));
-            return per_day ? *per_day : 0;
+    void read_restriction(const Value& table) {
+        check_keys(table, {"role", "topics"});
+        const std::string role = text_at(table, "role");
+        const std::vector<std::string> topics = texts_at(table, "topics");
+        if (role.empty() || topics.empty() || std::ranges::count(topics, "") > 0)
+            return report(table, "a [[restrict]] needs a role and topics");
+        for (const std::string& topic : std::set(topics.begin(), topics.end()))
+            add_acl(table, acl_subject({role, topic}), {role});
+    }
+
+    // Returns the number that api::QueueSetting describes, for a size, a duration or a rate.
+    std::optional<std::uint64_t> amount_in(const std::string& text, SettingKind kind,
+                                           const Value& at) {
+        std::string problem =
+            kind == SettingKind::duration ? duration_doubt(text) : point_doubt(text);
+        if (kind == SettingKind::rate) {
+            const auto per_day = parse_job_rate(text);
+            if (per_day) return *per_day;
+            problem = in_quotes(text) + " " + std::string(job_rate_problem(per_day.error()));
+        } else if (kind == SettingKind::size && problem.empty()) {
+            if (const auto bytes = parse_size(text)) return *bytes;
+            problem = in_quotes(text) + R"( is not a size, such as "500MiB")";
+        } else if (problem.empty()) {
+            const auto time = parse_duration(text == "never" || text == "0" ? "0s" : text);
+            if (time && *time % std::chrono::milliseconds(1) == Duration{})
+                return static_cast<std::uint64_t>(time->count());
+            problem = in_quotes(text) + R"( is not a time with a unit from ms on, such as "2d")";
         }
-        const std::int64_t number = value_at(table, key, ValueType::integer).integer;
-        const auto unit = setting.kind == SettingKind::duration ? kNanosecondsPerSecond : 1;
-        if (std::cmp_greater(number, setting.max / unit))
-            report(*found, "is at most " + std::to_string(setting.max / unit));
-        return static_cast<std::uint64_t>(number) * unit;
+        report(at, std::move(problem));
+        return std::nullopt;
     }
 
-    // The exports of 0.6.0 have "fixed_topics", which now holds for every queue.
+    std::uint64_t setting_of(const Value& value, const api::QueueSetting& setting) {
+        if (setting.kind == SettingKind::flag) return flag_of(value) ? 1 : 0;
+        const bool is_count = setting.kind == SettingKind::count;
+        std::optional<std::uint64_t> amount;
+        if (value.type == ValueType::string && !is_count)
+            amount = amount_in(value.text, setting.kind, value);
+        else if (value.type != ValueType::integer || value.integer < 0)
+            report(value, "is " + describe(value) + ", not " +
+                              (is_count ? "a whole number from 0 on" : "a string with a unit"));
+        else if (is_count)
+            amount = static_cast<std::uint64_t>(value.integer);
+        else
+            amount = amount_in(
+                std::to_string(value.integer) + (value.name == "expires_seconds" ? "s" : ""),
+                setting.kind, value);
+        if (amount && (*amount < setting.min || *amount > setting.max))
+            report(value, *amount < setting.min ? "must be more than 0" : "is too large");
+        return amount.value_or(0);
+    }
+
+    // Stored exports have "expires_seconds", and "fixed_topics", which now holds for every queue.
     void read_queue(const Value& table) {
-        std::vector<std::string> keys{"name", "topics", "paused", "fixed_topics"};
-        std::ranges::transform(api::kQueueSettings, std::back_inserter(keys), plan_key_of);
-        check_keys(table, {keys.begin(), keys.end()});
-        NetworkPlan::Queue queue{text_at(table, "name"),
-                                 texts_at(table, "topics"),
-                                 {},
-                                 value_at(table, "paused", ValueType::boolean).flag};
+        std::vector<std::string_view> keys{"name", "topics", "paused"};
         for (const api::QueueSetting& setting : api::kQueueSettings)
-            if (const std::uint64_t value = setting_at(table, setting); value != 0)
-                setting.set(queue.settings, value);
-        if (queue.name.empty() || queue.topics.empty())
-            report(table, "a [[queue]] needs a name and topics");
-        for (const std::string& pattern : queue.topics)
-            if (std::string doubt = pattern_warning(pattern); !doubt.empty())
-                report(table, std::move(doubt));
+            keys.emplace_back(setting.name);
+        keys.insert(keys.end(), {"expires_seconds", "fixed_topics"});
+        check_keys(table, keys);
+        NetworkPlan::Queue queue{text_at(table, "name"), texts_at(table, "topics"), {}};
+        queue.line = table.line;
+        for (const Value& item : table.items) {
+            const std::string key = item.name == "expires_seconds" ? "expires" : item.name;
+            if (!queue.given.insert(key).second) report(item, "repeats " + key);
+            if (key == "paused") queue.is_paused = flag_of(item);
+            for (const api::QueueSetting& setting : api::kQueueSettings)
+                if (key == setting.name) setting.set(queue.settings, setting_of(item, setting));
+        }
+        if (!is_word_of(small_letters(queue.name), "._-@", kPlanQueueNameSizeMax))
+            report(table, "a [[queue]] needs a name of 1 to 64 letters, digits and . _ - @");
+        if (queue.topics.empty())
+            queue.topics.push_back(std::string(api::kJobTopicPrefix) + queue.name);
+        for (const std::string& pattern : queue.topics) check_pattern(table, pattern);
         require_once(table, "queue", queue.name);
         plan_.queues.push_back(std::move(queue));
     }
@@ -183,27 +265,51 @@ NetworkPlan read_network_plan(std::string_view text, const std::string& file,
             reading.read(tables);
         }
     NetworkPlan plan = reading.take();
-    if (plan.hosts.empty() && problems.empty())
-        problems.push_back({file, 0, 0, "", "has no [[host]] table"});
+    if (plan.hosts.empty() && plan.bans.empty() && plan.acls.empty() && !plan.has_queues &&
+        problems.empty())
+        problems.push_back({file, 0, 0, "", "has no [[host]] table, nor any other"});
+    std::ranges::stable_sort(problems, {}, &Problem::line);
     return plan;
 }
 
-std::string to_text(const NetworkPlan::Host& host) {
-    return "[[host]]\nkey = " + toml_string(host.key) + "\n" +
+std::string to_text(std::string_view kind, const NetworkPlan::Host& host) {
+    return "[[" + std::string(kind) + "]]\nkey = " + toml_string(host.key) + "\n" +
            (host.name.empty() ? "" : "name = " + toml_string(host.name) + "\n") +
            list_line("roles", host.roles);
 }
 
-std::string to_text(const NetworkPlan::Acl& acl) {
-    return "[[acl]]\ntopic = " + toml_string(acl.topic) + "\n" + list_line("roles", acl.roles);
+std::string to_text(const std::vector<NetworkPlan::Acl>& acls) {
+    std::map<std::string, std::string> lines_by_topic;
+    std::map<std::string, std::vector<std::string>> topics_by_role;
+    for (const NetworkPlan::Acl& acl : acls) {
+        const auto limit = role_limit_in(acl.subject);
+        const auto answered = answered_pattern_in(acl.subject);
+        if (limit && !limit->pattern.empty() && acl.roles == std::vector{std::string(limit->role)})
+            topics_by_role[acl.roles.front()].emplace_back(limit->pattern);
+        else if (answered && !answered->empty())
+            lines_by_topic[std::string(*answered)] += list_line("answer", acl.roles);
+        else
+            lines_by_topic[acl.subject].insert(0, list_line("roles", acl.roles));
+    }
+    std::string text;
+    for (const auto& [topic, lines] : lines_by_topic)
+        text.append("\n[[acl]]\ntopic = ").append(toml_string(topic)).append("\n").append(lines);
+    for (const auto& [role, topics] : topics_by_role)
+        text += "\n[[restrict]]\nrole = " + toml_string(role) + "\n" + list_line("topics", topics);
+    return text;
 }
 
 std::string to_text(const NetworkPlan::Queue& queue) {
     std::string text =
         "[[queue]]\nname = " + toml_string(queue.name) + "\n" + list_line("topics", queue.topics);
-    for (const api::QueueSetting& setting : api::kQueueSettings)
-        if (const std::uint64_t value = setting.get(queue.settings); value != 0)
-            text += plan_key_of(setting) + " = " + plan_value_of(setting, value) + "\n";
+    const api::QueueChanges changes = api::changes_between({}, queue.settings);
+    for (const api::QueueSetting& setting : api::kQueueSettings) {
+        if (!changes.contains(setting.name)) continue;
+        const std::string value = format_setting(setting, changes.at(setting.name));
+        const bool is_bare =
+            setting.kind == SettingKind::count || setting.kind == SettingKind::flag;
+        text += setting.name + (" = " + (is_bare ? value : toml_string(value)) + "\n");
+    }
     return text + (queue.is_paused ? "paused = true\n" : "");
 }
 

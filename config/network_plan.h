@@ -1,5 +1,6 @@
 #pragma once
 
+#include <set>
 #include <string>
 #include <vector>
 
@@ -8,18 +9,18 @@
 
 namespace hearsay::config {
 
-// Who belongs to a network and who may say what, as a TOML file that a person reviews:
-// docs/operate/ACCESS-CONTROL.md, "Recover from a stolen admin key".
+// A network's hosts, roles, bans, ACLs and queues, as a TOML file that a person writes or reviews:
+// docs/operate/NETWORK-FILE.md.
 struct NetworkPlan {
     struct Host {
-        std::string key;
+        std::string key;   // empty: the name says which host it is
         std::string name;  // empty: none is confirmed
-        std::vector<std::string> roles;
+        std::vector<std::string> roles = {};  // ascending
         unsigned line = 0;
     };
     struct Acl {
-        std::string topic;
-        std::vector<std::string> roles;
+        std::string subject;             // as the daemon stores it: config/text/acl.h
+        std::vector<std::string> roles;  // ascending
         unsigned line = 0;
     };
     struct Queue {
@@ -27,19 +28,26 @@ struct NetworkPlan {
         std::vector<std::string> topics;
         api::QueueSettings settings;
         bool is_paused = false;
+        std::set<std::string> given = {};  // the keys of its table; other settings are defaults
+        unsigned line = 0;
     };
 
+    std::string network;  // its name or id; empty: the file does not say
     std::vector<Host> hosts;
+    std::vector<Host> bans;
     std::vector<Acl> acls;
-    std::vector<Queue> queues = {};
+    std::vector<Queue> queues;
+    bool has_queues = false;  // also with `queue = []`, which says that there are none
 };
 
 // The plan is of no use if any problem was added.
 NetworkPlan read_network_plan(std::string_view text, const std::string& file,
                               std::vector<Problem>& problems);
-// Each as one table of that file.
-std::string to_text(const NetworkPlan::Host& host);
-std::string to_text(const NetworkPlan::Acl& acl);
+
+// These return tables of that file. `kind` is "host" or "ban".
+std::string to_text(std::string_view kind, const NetworkPlan::Host& host);
 std::string to_text(const NetworkPlan::Queue& queue);
+// Each table follows an empty line.
+std::string to_text(const std::vector<NetworkPlan::Acl>& acls);
 
 }  // namespace hearsay::config

@@ -104,13 +104,21 @@ sudo hearsay network join --token-file token.txt --seed 192.0.2.7:4327)"},
 # Print the token that another host needs to join
 sudo hearsay network token
 # Invite hosts for two days, and give them the role web
-sudo hearsay network token --new --role web --expires 2d)"},
+sudo hearsay network token --new --role web --expires 2d
+# Invite a group of autoscaled hosts, beside other invitations
+sudo hearsay network token --new --name workers --role worker --passing)"},
     {"network show", R"(
 # Show the network's name and id, and who can join it
 hearsay network show)"},
     {"network export", R"(
 # Save the hosts, roles, ACLs and queues, for `hearsay network create --from`
 hearsay network export --queues > office.toml)"},
+    {"network apply", R"(
+# Make the network match a file, which you may keep in git
+hearsay network export > network.toml
+sudo hearsay network apply network.toml
+# See whether the network has drifted from it
+hearsay network apply network.toml --check)"},
     {"network leave", R"(
 # Leave the network, and forget its token
 sudo hearsay network leave)"},
@@ -142,6 +150,7 @@ sudo hearsay network allow 'deploy/*' ops
 sudo hearsay network allow 'deploy/*' --everyone)"},
     {"network restrict", R"(
 # Let hosts with the role sensor publish only on the topics under readings/
+sudo hearsay network role sensor old1
 sudo hearsay network restrict sensor 'readings/*')"},
     {"network rules", R"(
 # See which hosts are admitted, and which roles they have

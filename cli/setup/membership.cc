@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <filesystem>
 #include <set>
+#include <thread>
 
 #include "api/rules.h"
 #include "api/status.h"
+#include "api/sync.h"
 #include "cli/shared/token_input.h"
 #include "config/text/hint.h"
 #include "config/text/problem.h"
@@ -24,6 +26,33 @@ bool has_role_holder(const api::Rules& rules, const std::string& role) {
     return std::ranges::any_of(rules.hosts, [&](const api::ListedHost& host) {
         return std::ranges::count(host.roles, role) > 0;
     });
+}
+
+// Only a neighbour can tell whether an invitation is still valid. A host that reaches none may be
+// set up all the same, as before its network is plugged in.
+void await_admission(Visit& visit, Report& report) {
+    using Clock = std::chrono::steady_clock;
+    // A neighbour that has just started may refuse a new invitation until it has caught up.
+    constexpr std::chrono::seconds kRefusedFor{3};
+    constexpr std::chrono::seconds kPatience = api::kAssumedSyncTime + kRefusedFor;
+    const Json self{{"member", visit.ask("key").at("node")}};
+    const auto began = Clock::now();
+    for (auto refused_at = began;; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+        const auto rules = visit.ask<api::Rules>(self);
+        if (std::ranges::any_of(rules.hosts, [](const api::ListedHost& host) {
+                return host.decided_by != "nobody";
+            }))
+            return;
+        if (rules.own != api::Standing::waiting) refused_at = Clock::now();
+        if (Clock::now() - refused_at >= kRefusedFor)
+            throw Stop{kExitRefused,
+                       "this host is not admitted, as its invitation was revoked or has expired. "
+                       "Run setup with a new one, from " +
+                           network_command("token --new") + " on a host with the admin key"};
+        if (refused_at - began >= kPatience)
+            return report.add_note(
+                "No other host has accepted the invitation yet: `hearsay check` will tell.");
+    }
 }
 
 }  // namespace
@@ -78,7 +107,12 @@ void Membership::inspect(Visit& visit) {
 }
 
 void Membership::apply(const Globals& globals, Report& report) const {
-    if (is_asked()) creates_ ? create(globals, report) : join(globals, report);
+    if (!is_asked()) return;
+    if (creates_) return create(globals, report);
+    join(globals, report);
+    if (!given_ || !given_->is_invitation || report.is_dry_run()) return;
+    Visit visit(globals);
+    await_admission(visit, report);
 }
 
 void Membership::create(const Globals& globals, Report& report) const {

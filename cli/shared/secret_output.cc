@@ -3,6 +3,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdio>
 
 #include "api/rules.h"
@@ -46,7 +47,8 @@ std::string recovery_advice(const std::string& recovery_key) {
 // Once a network is closed, a token without an open invitation lets nobody in by itself.
 std::string admission_advice(Visit& visit) {
     const auto rules = visit.ask<api::Rules>();
-    if (!rules.is_closed || (!rules.invitations.empty() && rules.keeper.is_here)) return "";
+    const bool has_unnamed = std::ranges::count(rules.invitations, "", &api::Invitation::name) > 0;
+    if (!rules.is_closed || (has_unnamed && rules.keeper.is_here)) return "";
     return "Hosts that join with this token wait for approval. For a token that admits them at "
            "once, run on a host with the admin key: " +
            config::hint::sudo() + "hearsay network token --new\n";

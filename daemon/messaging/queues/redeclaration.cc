@@ -10,23 +10,11 @@
 namespace hearsay::host {
 namespace {
 
-// The transport for kombu (client/python/hearsay/kombu.py) gives its queue QUEUE the name
-// PREFIX.QUEUE, or QUEUE for the prefix "kombu", and first binds it to PREFIX//QUEUE. Returns
-// "PREFIX/" if `pattern` is that first binding of the queue `name`.
-std::optional<std::string> kombu_prefix(const std::string& name, const std::string& pattern) {
-    const std::size_t end = pattern.rfind("//");
-    if (end == std::string::npos) return std::nullopt;
-    const std::string prefix = pattern.substr(0, end + 1);
-    std::string expected = prefix == "kombu/" ? "" : prefix;
-    std::ranges::replace(expected, '/', '.');
-    return name == expected + pattern.substr(end + 2) ? std::optional(prefix) : std::nullopt;
-}
-
 // Whether the queue is one of kombu, and the order has only topics of its own application.
 bool is_kombu_declaration(const QueueOrder& order, api::Texts patterns) {
     patterns.insert(patterns.end(), order.topics.begin(), order.topics.end());
     return std::ranges::any_of(patterns, [&](const std::string& pattern) {
-        const auto prefix = kombu_prefix(order.name, pattern);
+        const auto prefix = config::kombu_prefix(order.name, pattern);
         return prefix && std::ranges::all_of(order.topics, [&](const std::string& one) {
                    return one.starts_with(*prefix);
                });

@@ -159,6 +159,27 @@ class Setup(Case):
         host.refuses(f"--tag app=web --token-file {token}", "another network")
         host.refuses("--tag app=web --create lab", "another network")
 
+    def test_each_invitation_gives_its_roles_until_it_is_revoked(self):
+        alpha, web, db, late = (Home(self, name).start() for name in ("alpha", "web", "db", "late"))
+        alpha.changes("--create office")
+        options = f"--join --seed {alpha.ask('status')['self']['addresses'][0]}"
+        tokens = {name: alpha.ask(f"network token --new --name {name} --role {name} --passing")["token"]
+                  for name in ("web", "db")}
+        self.assertIn("stay valid", alpha.run("network token --new").stderr)
+        self.assertEqual(alpha.ask("network token --name db")["token"], tokens["db"])
+        self.assertNotIn(alpha.ask("network token")["token"], tokens.values())
+        web.changes(options, tokens["web"])
+        db.changes(options, tokens["db"])
+        alpha.ask("network token --revoke --name web")
+        self.assertEqual({host["name"]: (host["standing"], host["by"], host["roles"])
+                          for host in alpha.ask("network rules")["hosts"] if host["roles"]},
+                         {"web": ("in", "keeper", ["web"]), "db": ("in", "invitation", ["db"])})
+        self.assertEqual(alpha.run("network token --revoke --name web").returncode, 1)
+        self.assertEqual(web.changes(options, tokens["web"]), [])  # it was admitted in time
+        self.assertIn("was revoked", late.ask(f"setup {options}", tokens["web"], code=1)["error"])
+        self.assertEqual(late.changes(options, tokens["db"]), ["join network office"])
+        self.assertEqual(late.ask("network rules")["own"], "in")
+
     def test_a_step_that_fails_fails_the_command(self):
         host = Home(self, "alpha")
         host.refuses("--tag app=web", "hearsayd is not running", code=3)

@@ -296,7 +296,7 @@ class WhoMayAnswer(CallsCase):
         self.grant(a, "payments", b, b, c)
         self.restrict(a, b, c)
         self.assertRegex(c.command("network", "rules").stdout, r"TOPIC +ANSWERED ONLY BY\npay\* +payments\n")
-        self.assertIn('topic = "hearsay/responders/pay*"\nroles = ["payments"]', a.command("network", "export").stdout)
+        self.assertIn('\nanswer = ["payments"]', a.command("network", "export").stdout)
         self.assertIsNone(debugger.read_event(), "it is disconnected")
         refused = c.command("answer", "pay", "--exec", "true")
         self.assertNotEqual(refused.returncode, 0)
