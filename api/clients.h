@@ -36,6 +36,9 @@ struct Client {
     std::uint64_t declined = 0;  // errors whose status code blames the caller
     std::uint64_t open = 0;      // requests or jobs that it has or that wait for it
     std::uint64_t unread = 0;    // bytes that wait for it in the daemon
+    // The messages that a durable subscription has on disk, and their bytes.
+    std::uint64_t backlog = 0;
+    std::uint64_t backlog_bytes = 0;
     Duration lag{};
     std::optional<Duration> latency = {};  // a moving average; null: it has finished nothing
 
@@ -65,6 +68,8 @@ struct Client {
         field.sparse("declined", self.declined);
         field.required("open", self.open);
         field.required("unread", self.unread);
+        field.sparse("backlog", self.backlog);
+        field.sparse("backlog_bytes", self.backlog_bytes);
         field.required("lag", self.lag);
         field.required("latency", self.latency);
         field.sparse("problem", self.problem);

@@ -7,6 +7,8 @@ namespace hearsay::api {
 
 // In the state directory: the copy of the database that is being imported.
 inline constexpr const char* kImportFile = "import.db";
+// Likewise: the messages that durable subscriptions have not confirmed.
+inline constexpr const char* kBacklogsFile = "backlogs.db";
 // Queues refuse new jobs if their disk has less free room than this. Small ones go on to the floor.
 inline constexpr std::uint64_t kQueueFreeBytesMin = std::uint64_t{32} << 20;
 inline constexpr std::uint64_t kQueueFreeBytesFloor = std::uint64_t{8} << 20;

@@ -49,6 +49,9 @@ std::string client_state_text(const api::Client& client) {
     if (client.waiting > 0) text += ", " + std::to_string(client.waiting) + " waiting";
     if (client.unread > 0 && client.lag > Duration{})
         text += ", " + size_text(client.unread) + " unread";
+    if (client.backlog > 0)
+        text += ", backlog of " + std::to_string(client.backlog) + " (" +
+                size_text(client.backlog_bytes) + ")";
     if (!client.cause_age) return text;
     text += "; " + printable(client.cause) + " " + age_text(*client.cause_age) + " ago";
     return client.error.empty() ? text : text + ": " + printable(client.error);
@@ -158,6 +161,15 @@ void add_clients(CLI::App& app, Globals& globals) {
         if (chosen.is_local && !chosen.to.empty())
             throw CLI::ValidationError("--local", "does not go with a selection of hosts");
         list_clients(globals, chosen);
+    });
+
+    auto name = std::make_shared<std::string>();
+    CLI::App& removal = *app.add_subcommand(
+        "unsubscribe", "Delete a durable subscription and the messages that it has not confirmed");
+    removal.add_option("NAME", *name, "The name that was given to subscribe --follow=NAME")
+        ->required();
+    on_run(removal, name, [&globals](const std::string& chosen) {
+        Visit(globals).ask("unsubscribe", {{"name", chosen}});
     });
 }
 

@@ -39,7 +39,8 @@ void group_verbs(CLI::App& app) {
     constexpr std::pair<const char*, const char*> kGroups[] = {
         {"Monitoring", "status top clients doctor console metrics check"},
         {"Membership", "members links ping tags events network connect disconnect forget wait"},
-        {"Messaging", "publish subscribe enqueue queue queues groups kept withdraw ask answer"},
+        {"Messaging",
+         "publish subscribe unsubscribe enqueue queue queues groups kept withdraw ask answer"},
         {"Remote execution", "run handlers"},
         {"Key-value store", "set get unset"},
         {"Service discovery and failover", "services duties once hold"},

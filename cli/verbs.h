@@ -42,7 +42,7 @@ void add_control(CLI::App& app,
                  Globals& globals);  // connect, disconnect, forget, key, leave, version
 void add_doctor(CLI::App& app, Globals& globals);
 void add_handlers(CLI::App& app, Globals& globals);
-void add_clients(CLI::App& app, Globals& globals);
+void add_clients(CLI::App& app, Globals& globals);  // clients, unsubscribe
 void add_drain(CLI::App& app, Globals& globals);
 void add_console(CLI::App& app, Globals& globals);
 void add_metrics(CLI::App& app, Globals& globals);

@@ -226,6 +226,10 @@ constexpr Key kKeys[] = {
      [](Config& c) -> Field { return &c.api.memory; },
      "Memory for all that waits for local programs, at least 8 MiB. With 0 it is half of what "
      "limits.store leaves of the memory limit, or of the machine's memory."},
+    {"api", "backlog", Kind::size, {64 * kKiB, 1024 * kGiB}, kReloadable,
+     [](Config& c) -> Field { return &c.api.backlog; },
+     "Disk space for the unconfirmed messages of each durable subscription. Beyond it the oldest "
+     "are dropped."},
 
     {"log", "level", Kind::level, kNoBound, kReloadable,
      [](Config& c) -> Field { return &c.log.level; },

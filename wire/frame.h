@@ -37,6 +37,9 @@ inline constexpr std::uint16_t kFlagMixed = 2;
 // Likewise: it repeats messages of a mixed batch, and is relayed but not delivered. Only hosts of
 // 0.6.0 sign such batches.
 inline constexpr std::uint16_t kFlagCopy = 4;
+// Likewise: no program has asked for its lifetime, so that is no deadline for a reader whose host
+// already has the batch. Hosts of 0.6.0 relay this flag, and never set it.
+inline constexpr std::uint16_t kFlagDefaultLifetime = 8;
 // Likewise, the flags from this bit up say which batch of the publisher's other stream it follows:
 // messages and letters are numbered apart (docs/internals/PROTOCOL.md, "Order").
 inline constexpr unsigned kFollowsShift = 4;

@@ -197,6 +197,9 @@ hearsay groups)"},
 # Send a message that offline hosts get for a week, and see who lacks it
 hearsay publish config/reload now --lifetime 7d
 hearsay kept 'config/*')"},
+    {"unsubscribe", R"(
+hearsay subscribe 'orders/*' --follow=billing --timeout 1s
+hearsay unsubscribe billing)"},
     {"withdraw", R"(
 # Cancel this host's durable messages on one topic
 hearsay withdraw --topic config/reload)"},

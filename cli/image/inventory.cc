@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "addons/files/local/line.h"
+#include "api/transfer.h"
 #include "cli/image/queued_jobs.h"
 #include "cli/shared/visit.h"
 #include "config/load.h"
@@ -217,6 +218,7 @@ private:
 }  // namespace
 
 bool is_state_file(const Directory& directory, const std::string& name) {
+    if (name.starts_with(api::kBacklogsFile)) return true;  // also its log, and a damaged one
     const std::string start = directory.start_of(name, kMarkSizeMax);
     return std::ranges::any_of(kStateMarks,
                                [&](std::string_view mark) { return start.starts_with(mark); });

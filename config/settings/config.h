@@ -171,6 +171,7 @@ struct Api {
     std::uint32_t clients = 256;               // connections at once
     std::uint64_t subscriber_queue = 8 << 20;  // bytes queued for one slow reader
     std::uint64_t memory = 0;                  // bytes held for all programs; 0: by the machine's
+    std::uint64_t backlog = 1 << 30;           // bytes on disk for one durable subscription
     bool operator==(const Api&) const = default;
 };
 

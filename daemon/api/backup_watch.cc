@@ -24,6 +24,9 @@ LogUse LogUse::of(const std::string& state_folder) {
         if (!entry->path().native().ends_with(suffix)) continue;
         if (const std::uint64_t size = entry->file_size(error); !error) use.logged += size;
     }
+    const std::uint64_t of_backlogs =
+        std::filesystem::file_size(state_folder + '/' + api::kBacklogsFile + kLogSuffix, error);
+    if (!error) use.logged += of_backlogs;
     return use;
 }
 

@@ -320,6 +320,7 @@ Control::Parts::Parts(Loop& the_loop, NodeCommands& the_node, const config::Conf
     hub.transfer = &transfer;
     hub.messaging().job_budget().fit_into(usable_memory());
     queue_threads.memory = hub.memory().common_account().transient();
+    hub.feed().backlogs().open(queue_threads.backlogs(), hub.memory().common_account());
     hub.workers().on_warning = warn;
     std::string problems;  // in one line, as the log leaves out a second one so soon
     for (const std::string& problem : hub.access().rights().problems())
@@ -353,8 +354,9 @@ void Control::Parts::keep_file() {
 }
 
 std::string Control::Parts::disk_problem() const {
-    for (std::string problem : {runs_file.problem(), readers_file.problem(), groups_file.problem(),
-                                leases_file.problem(), queues_file.problem()})
+    for (std::string problem :
+         {runs_file.problem(), readers_file.problem(), groups_file.problem(), leases_file.problem(),
+          queues_file.problem(), hub.backlogs_problem()})
         if (!problem.empty()) return problem;
     return "";
 }
@@ -601,6 +603,9 @@ Control::Control(Loop& loop, NodeCommands& node, const config::Config& config, W
     node.on_event = [this](const gossip::Event& event) {
         if (parts_) parts_->hub.handle_event(event);
     };
+    node.on_last_turn = [this] {
+        if (parts_) parts_->hub.feed().backlogs().take_all();
+    };
     node.on_room = [this] {
         if (parts_) parts_->handle_room();
     };
@@ -629,6 +634,7 @@ void Control::stop_node() {
 void Control::stop() {
     if (!parts_) return;
     parts_->hub.access().audit().end_interval();
+    parts_->hub.feed().backlogs().save_now();
     parts_->readers_file.save_now();
     parts_->groups_file.save_now();
     parts_->leases_file.save_now();

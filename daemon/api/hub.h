@@ -81,6 +81,7 @@ public:
     MessageLines& lines() { return lines_; }
     const AnswerSpool::Disk& spool_disk() const { return environment_.spool_disk; }
     Feed& feed() { return messaging_.feed(); }
+    const std::string& backlogs_problem() const { return messaging_.feed().backlogs().problem(); }
     Publishing& publishing() { return publishing_; }
     Questions& questions() { return messaging_.questions(); }
     Values& values() { return values_; }

@@ -132,8 +132,9 @@ void subscribe(ApiChannel& from, const SubscribeRequest& request) {
 }
 
 void unsubscribe(ApiChannel& from, const UnsubscribeRequest& request) {
-    is_worker(from) ? from.hub().group_operations().unsubscribe(request, from.program())
-                    : from.subscriber().unsubscribe(request);
+    is_worker(from) && !request.name
+        ? from.hub().group_operations().unsubscribe(request, from.program())
+        : from.subscriber().unsubscribe(request);
 }
 
 void confirm(ApiChannel& from, const ConfirmRequest& request) {

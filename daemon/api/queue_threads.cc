@@ -24,6 +24,7 @@ void QueueThreads::run(QueueFile file, Work work, std::function<void(const Outco
 
 void QueueThreads::freeze(bool is_on, std::function<void(bool)> on_done) {
     const auto work = [this, is_on] {
+        backlogs_.freeze(is_on);
         if (is_on) files_.freeze();
         return Outcome{.is_saved = is_on || files_.thaw()};
     };

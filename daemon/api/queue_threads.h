@@ -6,6 +6,7 @@
 #include <set>
 #include <thread>
 
+#include "daemon/api/backlog_thread.h"
 #include "daemon/job_store/job_files.h"
 #include "daemon/loop/loop.h"
 
@@ -22,7 +23,7 @@ public:
 
     // The caches of all databases together get a sixteenth of the daemon's `usable_memory`.
     QueueThreads(Loop& loop, const std::string& state_folder, std::uint64_t usable_memory)
-        : files_(state_folder), wakeup_(loop, [this] { report(); }) {
+        : files_(state_folder), backlogs_(loop, state_folder), wakeup_(loop, [this] { report(); }) {
         files_.limit_caches(usable_memory / 16, kThreadsMax);
     }
     ~QueueThreads() { finish(); }
@@ -30,6 +31,8 @@ public:
     QueueThreads& operator=(const QueueThreads&) = delete;
 
     void run(QueueFile file, Work work, std::function<void(const Outcome&)> on_done) override;
+    // It has a thread of its own, and is frozen with the queues.
+    BacklogDisk& backlogs() { return backlogs_; }
     // See JobFiles::freeze(). After switching it off, `on_done` is told whether it has lasted.
     void freeze(bool is_on, std::function<void(bool)> on_done);
     bool is_frozen() const { return files_.is_frozen(); }
@@ -49,6 +52,7 @@ private:
     void report();
 
     JobFiles files_;
+    BacklogThread backlogs_;
     Wakeup wakeup_;
     std::vector<std::thread> threads_;  // of the loop
 

@@ -51,12 +51,15 @@ void Messaging::serve() {
 }
 
 std::optional<Instant> Messaging::next_deadline() const {
-    return earliest(questions_.next_deadline(),
+    return earliest(earliest(questions_.next_deadline(), feed_.backlogs().next_deadline()),
                     earliest(groups_.next_deadline(), queues_.next_deadline()));
 }
 
 void Messaging::end_turn() {
     if (feed_.take_patterns_changed()) tell_patterns();
+    const auto leaving = node_.take_leaving(feed_.backlogs().is_needed() || groups_.has_any());
+    feed_.backlogs().end_turn(leaving);
+    groups_.hold_needed(leaving);
     for (const bool in_order : {false, true}) feed_.tail(in_order).read();
     for (const auto& [number, subscriber] : feed_.polled())
         if (subscriber->can_follow()) subscriber->program().wake();
@@ -72,6 +75,7 @@ void Messaging::tell_patterns() {
 void Messaging::keep_house() {
     feed_.note_patterns_changed();  // the place of a named reader may have expired
     feed_.follow_clock();
+    feed_.backlogs().keep_house();
     groups_.forget_unused();
     queues_.look_again();
     questions_.keep_house();

@@ -57,6 +57,7 @@ public:
     JobBudget& job_budget() { return dispatch_.budget; }
     MemberNames& names() { return names_; }
     Feed& feed() { return feed_; }
+    const Feed& feed() const { return feed_; }
     QueueGroups& groups() { return groups_; }
     DurableQueues& queues() { return queues_; }
     WorkerConnections& workers() { return dispatch_.workers; }

@@ -122,6 +122,8 @@ public:
     // Called while the node acts on the engine's outputs: they may queue, and may call publish()
     // only from a later loop turn.
     std::function<void(gossip::DeliveryRun)> on_delivery;
+    // The daemon stops and delivers nothing more, but the message store can still be read.
+    std::function<void()> on_last_turn;
     std::function<void(const gossip::Event&)> on_event;
     // Room may have come after refusals::kBusy.
     std::function<void()> on_room;

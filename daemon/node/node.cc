@@ -199,6 +199,20 @@ bool Node::has_batch(const gossip::Position& position) const {
     return parts_->engine && parts_->engine->has_batch(position);
 }
 
+gossip::LeavingBatches Node::take_leaving(bool retains) {
+    return parts_->engine ? parts_->engine->take_leaving(retains) : gossip::LeavingBatches();
+}
+
+Duration Node::reach_back(Duration since, const gossip::ReplayFilter& filter) const {
+    return parts_->engine ? parts_->engine->reach_back(since, filter, Loop::both()) : Duration();
+}
+
+std::unique_ptr<const gossip::OpenedBatch> Node::reopen_batch(const crypto::Uid& uid,
+                                                              const Bytes& bytes) const {
+    if (!parts_->engine) return nullptr;
+    return parts_->engine->reopen_batch(uid, bytes, parts_->verifier, Loop::both());
+}
+
 std::optional<Bytes> Node::export_batch(const crypto::Uid& uid) const {
     return parts_->engine ? parts_->engine->export_batch(uid) : std::nullopt;
 }

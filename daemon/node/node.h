@@ -86,6 +86,10 @@ public:
     std::optional<std::span<const gossip::Delivery>> replay_batch(
         const gossip::Position& position) const override;
     bool has_batch(const gossip::Position& position) const override;
+    gossip::LeavingBatches take_leaving(bool retains) override;
+    Duration reach_back(Duration since, const gossip::ReplayFilter& filter) const override;
+    std::unique_ptr<const gossip::OpenedBatch> reopen_batch(const crypto::Uid& uid,
+                                                            const Bytes& bytes) const override;
     std::optional<Bytes> export_batch(const crypto::Uid& uid) const override;
     std::unique_ptr<const gossip::OpenedBatch> open_batch(Bytes bytes,
                                                           bool verifies) const override;

@@ -301,6 +301,7 @@ void Node::Parts::finish_leaving() {
     if (const std::string unsent = engine ? unsent_text(engine->unsent()) : ""; !unsent.empty())
         log.warning("", unsent);
     if (engine && network) {
+        if (leaving == Leaving::for_good && node.on_last_turn) node.on_last_turn();
         const Now now = Loop::both();
         const Bytes settled = engine->save(now);
         if (state.save_settled(settled)) {

@@ -49,7 +49,7 @@ std::string trouble_text(const api::Client& client) {
     if (client.problem == "absent")
         return client.dropped > 0
                    ? "has no program, and " + std::to_string(client.dropped) +
-                         " of its messages have expired"
+                         " of its messages have expired or exceeded api.backlog"
                    : "has no program, and a message that has waited for " + rounded(client.lag) +
                          " has less than half of its lifetime left";
     if (client.problem == "dropping")
@@ -75,8 +75,8 @@ Finding program_finding(std::string_view code, const api::Client& client) {
                     {"hearsay clients --local --problems"},
                     !has_lost_work(client)};
     if (client.problem == "absent")
-        finding.commands.push_back("hearsay subscribe unused --follow=" + client.durable +
-                                   " --timeout 1s   # as that user, to retire it");
+        finding.commands.push_back("hearsay unsubscribe " + client.durable +
+                                   "   # as that user, to delete it");
     return finding;
 }
 

@@ -40,6 +40,7 @@ USUAL = {
     "files.port": 4329, "flood.rate": "1MB", "files.group": "adm",
     "flood.leaf": True, "flood.auto_leaf": False, "flood.topics": ["alarm/*"], "flood.site_tag": "role",
     "flood.routed": ["telemetry/*"], "flood.one_sequence": True, "api.memory": "64MiB",
+    "api.backlog": "10MiB",
     "api.runners": ["@wheel"], "api.keepers": ["root"],
     "api.topic": [{"match": "db/*", "read": ["alice"], "write": ["@wheel"]}],
     "api.account": [{"users": ["alice", "@wheel", 10001], **{

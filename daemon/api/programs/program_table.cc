@@ -12,7 +12,7 @@ using api::ClientKind;
 constexpr std::array kClientKinds{ClientKind::subscriber, ClientKind::responder,
                                   ClientKind::worker};
 // More than the keys and numbers of one entry take in JSON.
-constexpr std::size_t kClientOverhead = 400;
+constexpr std::size_t kClientOverhead = 460;
 
 bool covers_topic(const Caller& caller, std::string_view pattern) {
     using enum ApiRight;
@@ -66,6 +66,8 @@ api::Client listing_of(const AbsentReader& reader) {
     listed.durable = reader.name;
     listed.dropped = reader.expired;
     listed.lag = reader.age;
+    listed.backlog = reader.backlog.messages;
+    listed.backlog_bytes = reader.backlog.bytes;
     listed.problem = reader.expired > 0 || reader.is_half_expired ? "absent" : "";
     listed.has_ended = true;
     return listed;
@@ -262,7 +264,10 @@ api::HostClients ProgramTable::list(const Query& query) {
     api::HostClients host;
     const auto add = [&](api::Client listed, const WorkRecord* record) {
         if (!narrow_topics(listed, query.topic)) return;
+        // A backlog counts its losses before its program has come to their gap.
+        const std::uint64_t dropped = listed.durable.empty() ? 0 : listed.dropped;
         if (record != nullptr) record->describe(listed, now);
+        listed.dropped = std::max(listed.dropped, dropped);
         if (!listed.error.empty() &&
             !may_see_error(query.reader_of_errors, listed, record->topic()))
             listed.error.clear();
@@ -293,6 +298,9 @@ api::HostClients ProgramTable::list(const Query& query) {
             const Duration lag = now - open.since.value_or(now);
             std::string_view problem =
                 record == nullptr ? "" : record->problem(now - kTroubleShownFor);
+            const BacklogTotals kept =
+                kind == ClientKind::subscriber ? client.follower().backlog() : BacklogTotals();
+            if (problem.empty() && kept.dropped > 0) problem = "dropping";
             if (problem.empty() && kind == ClientKind::subscriber && lag > kBehindAfter)
                 problem = "behind";
             const std::uint64_t held_up = count_held_up(program, kind, open, backlogs);
@@ -306,6 +314,9 @@ api::HostClients ProgramTable::list(const Query& query) {
             listed->open = open.count;
             listed->lag = lag;
             listed->unread = program.queued();
+            listed->backlog = kept.messages;
+            listed->backlog_bytes = kept.bytes;
+            listed->dropped = kept.dropped;
             add(std::move(*listed), record);
         }
     });

@@ -1,13 +1,15 @@
 #include "daemon/api/programs/subscriber_connection.h"
 
 #include "daemon/node/delivery_findings.h"
+#include "daemon/node/findings.h"
 
 namespace hearsay::host {
 
 static_assert(Confirmations::kUrgentCount == Output::kPendingMax / 2);
 
 std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node, Output& output,
-                             const std::vector<std::string>& resumed) {
+                             const std::vector<std::string>& resumed,
+                             std::optional<Duration> reached) {
     output.set_batching(request.batch, request.runs);
     std::string line;
     ApiReply reply(line, request.id, true);
@@ -16,7 +18,12 @@ std::string subscribed_reply(const SubscribeRequest& request, const NodePort& no
     if (request.resume) write_texts(reply.json(), "resumed", resumed);
     // A queue's jobs come from its holders, whatever a leaf filters.
     if (!outside.empty() && !request.queue) write_texts(reply.json(), "uncovered", outside);
-    write_warnings(reply.json(), output.caller().warn_of_missed(ApiRight::read, request.topics));
+    auto warnings = output.caller().warn_of_missed(ApiRight::read, request.topics);
+    if (reached) append_seconds(line += R"(,"reached":)", *reached);
+    if (reached && *reached < request.since)
+        warnings.push_back("the replay is complete only for the last " + rounded(*reached) +
+                           ": earlier messages come only if they still live");
+    write_warnings(reply.json(), warnings);
     reply.end();
     return line;
 }
@@ -46,7 +53,9 @@ void SubscriberConnection::subscribe(const SubscribeRequest& request) {
     uncovered_by_.reset();
     program_.reading().first_pattern = patterns().front();
     if (request.name) program_.reading().durable = *request.name;
-    std::string reply = subscribed_reply(request, node_, output());
+    std::string reply =
+        subscribed_reply(request, node_, output(), {},
+                         request.since ? follower().reach_back(*request.since) : std::nullopt);
     if (!follower().is_unsaved()) return output().reply(reply);
     follower().when_placed(reply_when_subscribed(std::move(reply), output()));
 }
@@ -61,24 +70,40 @@ const std::vector<std::string>& SubscriberConnection::uncovered() {
 }
 
 void SubscriberConnection::unsubscribe(const UnsubscribeRequest& request) {
+    if (request.name) return remove_name(request);
     subscriber_.unsubscribe(request.topics);
     uncovered_by_.reset();
     output().reply_result(request);
 }
 
 // NOLINTBEGIN(clang-analyzer-cplusplus.NewDeleteLeaks): it loses track of the std::function.
+SubscriberConnection::Reply SubscriberConnection::defer_reply(const TypedRequest& request) {
+    return [id = request.id, send = output().defer()](const std::optional<ApiError>& error) {
+        std::string line;
+        error ? append_error(line, id, *error) : append_ok(line, id);
+        send(line);
+    };
+}
+
+void SubscriberConnection::remove_name(const UnsubscribeRequest& request) {
+    if (request.topics)
+        return output().reply_error(request,
+                                    {"bad_request", R"(give "topics" or "name", and not both)"});
+    const Reply reply = defer_reply(request);
+    const auto on_saved = [reply](const std::string& problem) {
+        reply(problem.empty() ? std::nullopt : std::optional(unsaved_error(problem)));
+    };
+    if (const auto error = feed_.remove_name({program_.user(), *request.name}, on_saved))
+        reply(error);
+}
+
 void SubscriberConnection::confirm(const ConfirmRequest& request) {
     if (!request.ids.message || request.ids.messages)
         return output().reply_error(
             request,
             {"bad_request", request.ids.messages ? "\"messages\" is for the workers of a group"
                                                  : "confirm needs \"message\""});
-    const auto reply = [id = request.id,
-                        send = output().defer()](const std::optional<ApiError>& error) {
-        std::string line;
-        error ? append_error(line, id, *error) : append_ok(line, id);
-        send(line);
-    };
+    const Reply reply = defer_reply(request);
     const auto on_saved = [reply](const std::string& problem) {
         problem.empty() ? reply(std::nullopt) : reply(error_of(refusals::kCannotWriteState));
     };

@@ -33,6 +33,7 @@ struct SubscribeRequest : TypedRequest {
 };
 struct UnsubscribeRequest : TypedRequest {
     List topics = list("topics");
+    Text name = text("name");
 };
 struct JobsRequest : TypedRequest {
     Text message = text("message");
@@ -46,7 +47,8 @@ struct ConfirmRequest : TypedRequest {
 
 // Sets the batching that a `subscribe` asks for, and returns its reply with all warnings.
 std::string subscribed_reply(const SubscribeRequest& request, const NodePort& node, Output& output,
-                             const std::vector<std::string>& resumed = {});
+                             const std::vector<std::string>& resumed = {},
+                             std::optional<Duration> reached = {});
 // Sends that reply once the subscription is on disk, with a warning if that has failed.
 OnSaved reply_when_subscribed(std::string reply, Output& output);
 
@@ -54,7 +56,8 @@ OnSaved reply_when_subscribed(std::string reply, Output& output);
 class SubscriberConnection {
 public:
     SubscriberConnection(Feed& feed, SocketProgram& program)
-        : node_(feed.node()),
+        : feed_(feed),
+          node_(feed.node()),
           program_(program),
           subscriber_(feed, program, program.output().is_channel()) {}
 
@@ -75,6 +78,11 @@ public:
     Output& output() { return program_.output(); }
 
 private:
+    using Reply = std::function<void(const std::optional<ApiError>&)>;
+    Reply defer_reply(const TypedRequest& request);
+    void remove_name(const UnsubscribeRequest& request);
+
+    Feed& feed_;
     const NodePort& node_;
     SocketProgram& program_;
     Subscriber subscriber_;

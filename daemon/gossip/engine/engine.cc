@@ -355,6 +355,21 @@ bool Engine::has_batch(const Position& position) const {
     return parts_->deliverer.history().entry_at(position) != nullptr;
 }
 
+LeavingBatches Engine::take_leaving(bool retains) {
+    return parts_->deliverer.history().take_leaving(retains);
+}
+
+// Of what this host was spared, or was not running for, others have the default lifetime's worth.
+Duration Engine::reach_back(Duration since, const ReplayFilter& filter, Now now) const {
+    const Deliveries& history = parts_->deliverer.history();
+    const bool is_spared =
+        parts_->core.is_auto_leaf || parts_->route_table.is_in_use(now.monotonic);
+    const Instant had_all_since = is_spared ? now.monotonic : history.started();
+    const Instant from =
+        std::max(now.monotonic - since, had_all_since - parts_->core.config.flood.lifetime);
+    return now.monotonic - std::min(now.monotonic, history.complete_since(from, filter));
+}
+
 std::optional<Bytes> Engine::export_batch(const crypto::Uid& uid) const {
     return parts_->deliverer.export_batch(uid);
 }
@@ -362,6 +377,12 @@ std::optional<Bytes> Engine::export_batch(const crypto::Uid& uid) const {
 std::unique_ptr<const OpenedBatch> Engine::open_batch(Bytes bytes,
                                                       const crypto::Verifier* verifier) const {
     return parts_->deliverer.open_batch(std::move(bytes), verifier);
+}
+
+std::unique_ptr<const OpenedBatch> Engine::reopen_batch(const crypto::Uid& uid, Bytes bytes,
+                                                        const crypto::Verifier& verifier,
+                                                        Now now) const {
+    return parts_->deliverer.reopen_batch(uid, std::move(bytes), verifier, now.wall);
 }
 
 bool Engine::allows(const crypto::NodeId& host, std::string_view topic) const {

@@ -188,12 +188,23 @@ public:
     // they are still allowed. nullopt: it has left the store.
     std::optional<std::span<const Delivery>> replay_batch(const Position& position) const;
     bool has_batch(const Position& position) const;
+    // The batches that have left the store since the last call, if that has asked to retain them.
+    LeavingBatches take_leaving(bool retains);
+    // How much of the last `since` a reader that begins now gets whole, of the topics that it may
+    // want. Older messages come only as far as they still live.
+    Duration reach_back(Duration since, const ReplayFilter& filter, Now now) const;
 
     // A stored batch or durable message as portable_batch.h has it; nullopt: it is not here.
     std::optional<Bytes> export_batch(const crypto::Uid& uid) const;
     // Null: it is damaged, or the `verifier`, if there is one, finds it forged.
     std::unique_ptr<const OpenedBatch> open_batch(Bytes bytes,
                                                   const crypto::Verifier* verifier) const;
+    // Opens a delivered batch that was exported, or a durable message, which needs no `bytes`. It
+    // leaves out the messages that are forbidden or withdrawn by now. Null: its publisher's
+    // deadline has passed, or the bytes are damaged or of another network.
+    std::unique_ptr<const OpenedBatch> reopen_batch(const crypto::Uid& uid, Bytes bytes,
+                                                    const crypto::Verifier& verifier,
+                                                    Now now) const;
     // Whether bans and ACLs let that host publish on that topic now.
     bool allows(const crypto::NodeId& host, std::string_view topic) const;
     bool allows_former(const crypto::NodeId& host, std::string_view topic, WallTime now) const;

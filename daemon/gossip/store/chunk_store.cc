@@ -91,6 +91,7 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.is_urgent = batch.is_history = batch.is_age_known = false;
     batch.spared_at = Instant::max();
     batch.own_messages = 0;
+    batch.arrived_number = batch.ordered_number = 0;
     batch.deferred_for = 0;
     const TopicKey key = key_of_topic(batch.topic);
     const auto name =
@@ -184,6 +185,7 @@ void ChunkStore::evict(const StoredBatch& keep, std::vector<RemovedBatch>& remov
         if (out == nullptr) return;
         if (StoreShares::spare(*out) || StoreShares::spare_held_back(*out, keep)) continue;
         removed.push_back(removal_of(*out, false));
+        if (on_leaving) on_leaving(*out, false);
         remove(*out);
     }
 }
@@ -192,6 +194,7 @@ void ChunkStore::expire(Instant now, std::vector<RemovedBatch>& removed) {
     while (!due_.empty() && due_.front().deadline <= now) {
         StoredBatch& batch = at(due_.front().slot);
         removed.push_back(removal_of(batch, true));
+        if (on_leaving) on_leaving(batch, true);
         remove(batch);
     }
 }

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -155,6 +156,9 @@ struct StoredBatch {
     Instant published_at;            // by this node's clock, as near as is known
     Instant spared_at = Instant::max();  // see Delivery
     Instant deadline;
+    // Its numbers in the logs of Deliveries; 0: it is not in that log.
+    std::uint64_t arrived_number = 0;
+    std::uint64_t ordered_number = 0;
     std::size_t byte_count = 0;
     std::uint32_t slot = 0;
     std::uint32_t generation = 0;
@@ -167,6 +171,7 @@ struct StoredBatch {
     bool is_message() const { return wire::is_message(header.kind); }
     bool is_mixed() const { return is_message() && (header.flags & wire::kFlagMixed) != 0; }
     bool is_copy() const { return is_message() && (header.flags & wire::kFlagCopy) != 0; }
+    bool has_default_lifetime() const { return (header.flags & wire::kFlagDefaultLifetime) != 0; }
     // Only its body says whom it is for.
     bool is_judged_by_body() const { return wire::is_addressed(header.kind) || is_mixed(); }
     bool is_lone() const { return is_message() && chunks.size() == 1; }
@@ -210,6 +215,9 @@ public:
     ChunkStore(std::uint64_t bytes_max, const crypto::ShortHashKey& hash_key);
     ChunkStore(const ChunkStore&) = delete;
     ChunkStore& operator=(const ChunkStore&) = delete;
+
+    // Is given each batch that expires or is evicted, and may take its chunks.
+    std::function<void(StoredBatch& batch, bool is_expired)> on_leaving;
 
     StoredBatch* find(const crypto::Uid& uid);
     // nullptr when the name has outlived its batch.

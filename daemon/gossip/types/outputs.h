@@ -75,6 +75,7 @@ struct Delivery {
     // `epoch` and `seq` are those of one stream. A publisher that has routed also numbers its
     // batches across its streams. 0: it has not.
     std::uint64_t run_seq = 0;
+    bool has_default_lifetime = false;  // wire::kFlagDefaultLifetime
 
     // What programs see. A route of 0.6.0 may have no such numbers, and then needs its own epoch.
     std::uint64_t shown_epoch() const {

@@ -14,6 +14,11 @@ Cursor::Cursor(const ReplayStart& start, Instant now)
     if (start.after || start.since) reach.asked_at = now;
 }
 
+bool Cursor::lacks(const Position& batch) const {
+    return batch.log_ != position_.log_ || batch.number_ >= position_.number_ ||
+           passed_.contains(batch.number_);
+}
+
 void Cursor::put_back(const Position& first_unread) {
     if (has_revisited_) {
         passed_.insert(first_unread.number_);

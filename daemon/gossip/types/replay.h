@@ -2,6 +2,7 @@
 
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -73,6 +74,19 @@ private:
     std::uint32_t index_ = 0;   // of a message in it
 };
 
+// A delivered batch that has left the store, and whose publisher has set no deadline or whose
+// deadline has not come. Cursors still find it for as long as somebody holds this, unless such
+// batches and the store together exceed `limits.store` by a quarter.
+struct LeavingBatch {
+    crypto::Uid uid;
+    std::vector<std::string> topics;  // patterns that cover those of its messages
+    bool is_expired = false;          // otherwise it was evicted
+    bool is_lost = false;             // the limit has dropped it, or its engine has ended
+    Position arrived;
+    Position ordered;  // false while it is held back for an earlier batch
+};
+using LeavingBatches = std::vector<std::shared_ptr<const LeavingBatch>>;
+
 // An ordered reader's place among the batches that were fetched late: see LateBatches.
 struct ReadAhead {
     // By publisher and epoch, the lowest number of each stream that it may have yet to read.
@@ -108,6 +122,8 @@ public:
     const Position& position() const { return position_; }
     // Where the streams stood when it began, if ReplayStart::notes_present has asked for that.
     const Present& present() const { return present_; }
+    // Whether the reader has yet to come to this batch, or has to come back for it.
+    bool lacks(const Position& batch) const;
     // The reader has had no room for the messages of the last step from this one on.
     void put_back(const Position& first_unread);
     // The reader has not finished this message, which it has had. It comes again, or a gap in its
@@ -171,6 +187,9 @@ struct ReplayStep {
     Position overtaken_at{};
     bool is_ahead = false;
     BatchPlace place{};  // for an ordered reader, unless the message is durable
+    // Without messages: the last batch or loss that it has passed, if a reader that has had the gap
+    // can resume behind that.
+    std::optional<crypto::Uid> passed{};
 
     Position position_of(const Delivery& message) const {
         Position position = batch;
@@ -203,6 +222,8 @@ struct ReplayFilter {
     std::function<bool(const crypto::Uid& batch)> has_finished_ahead{};
     // Of a message that is awaited after a restart, which is then not waited for.
     std::function<bool(const MessageId& message)> has_finished_message{};
+    // Of a LeavingBatch that has expired, and which somebody holds. If not, it counts as gone.
+    std::function<bool(const crypto::Uid& batch)> takes_expired{};
     // It reads for several readers, so it also gets the gaps that only some of them have asked for.
     bool stands_for_others = false;
 };

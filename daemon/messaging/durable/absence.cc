@@ -2,15 +2,13 @@
 
 #include "api/clients.h"
 #include "api/names.h"
-#include "daemon/messaging/port/glob.h"
+#include "daemon/messaging/durable/follower.h"
 
 namespace hearsay::host {
 namespace {
 
 // Batches that one call looks at, for all subscriptions together: about four milliseconds.
 constexpr std::size_t kAbsenceLooksMax = 32'768;
-// A library that follows without a name invents one, whose place is kept for this long.
-constexpr Duration kInventedNameKeep = std::chrono::minutes(1);
 
 Duration time_since(WallTime time, WallTime now) {
     return std::chrono::milliseconds(now.ms - std::min(time, now).ms);
@@ -61,26 +59,76 @@ bool look_ahead(NamedReader& reader, const Feed& feed, std::size_t looks, Absent
     const gossip::Delivery& first = step.messages.front();
     cursor.put_back(step.position_of(first));
     found.age = time_since(first.created, feed.now().wall);
-    found.is_half_expired = found.age > std::chrono::milliseconds(first.lifetime_ms / 2);
+    found.is_half_expired =
+        !first.has_default_lifetime && found.age > std::chrono::milliseconds(first.lifetime_ms / 2);
     return true;
 }
+
+// It may read everything, since rights are checked when a message is handed out.
+class AbsentProgram final : public Program {
+    uid_t user() const override { return NamedReaders::kUserOfLoss; }
+    bool may(ApiRight, std::string_view) const override { return true; }
+    bool is_service(std::string_view) const override { return false; }
+    ProgramAccount account() const override { return {}; }
+    std::size_t queued() const override { return 0; }
+    bool has_room() const override { return false; }
+    bool is_lagging() const override { return false; }
+    void wake() override {}
+    void offer_message(const gossip::Delivery&) override {}
+    void add_message(const gossip::Delivery&) override {}
+    void add_job(const gossip::Delivery&, const GroupName&, std::uint32_t) override {}
+    void add_gap(gossip::ReplayGap, std::uint64_t) override {}
+    void add_loss(std::uint64_t) override {}
+    void add_sealed_gap() override {}
+    bool hand_question(const IncomingQuestion&, Instant) override { return false; }
+    void cancel_question(const gossip::MessageId&) override {}
+    bool hand_answer(const HostAnswer&) override { return false; }
+    void end_question(const gossip::MessageId&, const QuestionSummary&) override {}
+};
 
 }  // namespace
 
 std::vector<AbsentReader> find_absent_readers(Feed& feed) {
     std::vector<AbsentReader> absent;
-    // Until then, the neighbours may still bring back what looks lost.
-    if (is_catching_up(feed.node().sync().overall())) return absent;
     NamedReaders& readers = feed.readers();
     readers.for_each_absent(
         feed.now().wall, [&](uid_t user, const std::string& name, NamedReader& reader) {
             // hearsay-handlers reports its own health, and keeps its place when it has no handler.
-            if (reader.saved().keep <= kInventedNameKeep || name == api::kHandlersReader) return;
+            const bool is_named_by_user = reader.saved().keep > NamedReaders::kInventedNameKeep &&
+                                          name != api::kHandlersReader;
             AbsentReader found{user, name, reader.patterns};
-            if (look_ahead(reader, feed, kAbsenceLooksMax / readers.size(), found))
+            // While the host catches up, the neighbours may still bring back what looks lost.
+            const bool lacks_any =
+                is_named_by_user && !is_catching_up(feed.node().sync().overall()) &&
+                look_ahead(reader, feed, kAbsenceLooksMax / readers.size(), found);
+            found.backlog = reader.backlog.totals();
+            found.expired += is_named_by_user ? found.backlog.dropped : 0;
+            if (found.backlog.oldest_ms != 0)
+                found.age = time_since({found.backlog.oldest_ms}, feed.now().wall);
+            if (lacks_any || found.expired > 0 || found.backlog.messages > 0)
                 absent.push_back(std::move(found));
         });
     return absent;
+}
+
+void spill_for_absent(Feed& feed, NamedReader& reader, bool takes_all) {
+    const WallTime used = reader.saved().used;
+    const bool has_looked_back = reader.has_cursor();
+    const FollowOptions options{{.in_order = reader.saved().in_order}, ""};
+    AbsentProgram program;
+    TopicPatterns topics;
+    Follower follower(feed, program, topics, 0, false);
+    reader.begin_spill(feed.node(), feed.now());  // resuming would forget what may be confirmed yet
+    follower.stand_in(reader, options);
+    for (const std::string& pattern : reader.patterns) {
+        topics.add(pattern);
+        topics.set_beginning(pattern, follower.beginning_of(pattern, options));
+    }
+    // At a stop nothing can be fetched, and an ordered cursor would wait for it.
+    if (!has_looked_back && !takes_all) follower.look_back(reader.patterns, options);
+    follower.spill(takes_all);
+    follower.stop();
+    reader.saved().used = used;
 }
 
 }  // namespace hearsay::host

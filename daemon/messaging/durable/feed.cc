@@ -39,6 +39,28 @@ std::set<std::string> Feed::collect_patterns() {
     return patterns;
 }
 
+std::optional<ApiError> Feed::remove_name(const ReaderName& name, OnSaved on_saved) {
+    const NamedReader* const reader = readers_.find(name.first, name.second);
+    if (reader == nullptr)
+        return ApiError{"no_such_subscription",
+                        "this user has no durable subscription of that name on this host"};
+    if (reader->is_read())
+        return ApiError{"name_taken",
+                        "a program is subscribed as " + name.second + "; stop it first"};
+    readers_.remove(name);
+    note_patterns_changed();
+    confirmations().add(after_backlogs(std::move(on_saved)));
+    confirmations().urge_saving();
+    return std::nullopt;
+}
+
+OnSaved Feed::after_backlogs(OnSaved on_saved) {
+    return [this, on_saved = std::move(on_saved)](const std::string& problem) {
+        backlogs_.when_saved(
+            [on_saved, problem](const std::string& own) { on_saved(own.empty() ? problem : own); });
+    };
+}
+
 void Feed::follow_clock() {
     std::optional<gossip::Snapshot> hosts;
     readers_.for_each([&](NamedReader& reader) {

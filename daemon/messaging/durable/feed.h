@@ -2,7 +2,7 @@
 
 #include <list>
 
-#include "daemon/messaging/durable/readers.h"
+#include "daemon/messaging/durable/backlogs.h"
 #include "daemon/messaging/durable/tail.h"
 #include "daemon/messaging/port/persistent.h"
 
@@ -25,6 +25,12 @@ public:
     NodePort& node() const { return node_; }
     Now now() const { return now_(); }
     NamedReaders& readers() { return readers_; }
+    Backlogs& backlogs() { return backlogs_; }
+    const Backlogs& backlogs() const { return backlogs_; }
+    // Deletes a name and its backlog. Unless it returns an error, `on_saved` follows.
+    std::optional<ApiError> remove_name(const ReaderName& name, OnSaved on_saved);
+    // Returns a callback that also waits for the backlogs to be on disk.
+    OnSaved after_backlogs(OnSaved on_saved);
     // Each adds and removes itself.
     std::list<Subscriber*>& subscribers() { return subscribers_; }
     std::uint64_t take_number() { return ++numbers_; }
@@ -55,7 +61,7 @@ public:
     void decode_second_file(ByteView content) override { readers_.decode_patterns(content); }
     // If somebody waits for it, and not too often.
     std::optional<Instant> save_due() const override;
-    bool saves_at_end() const override { return readers_.size() > 0; }
+    bool saves_at_end() const override { return readers_.size() > 0 || !confirmations().empty(); }
     Bytes begin_saving() override;
     std::optional<Bytes> take_second_file() override;
 
@@ -63,6 +69,7 @@ private:
     NodePort& node_;
     const ApiClock& now_;
     NamedReaders readers_;
+    Backlogs backlogs_{*this};
     std::list<Subscriber*> subscribers_;
     TopicIndex<Subscriber> live_;
     std::map<std::uint64_t, Subscriber*> polled_;

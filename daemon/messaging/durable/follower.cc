@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "api/clients.h"
 #include "api/names.h"
 #include "daemon/messaging/durable/beginning.h"
 
@@ -55,6 +56,26 @@ void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
     header.created_ms = first.created.ms;
     header.lifetime_ms = first.lifetime_ms;
     reader.note_skipped({header, first.id.uid, step.follows_open});
+}
+
+// A name passes the messages of other topics, so it would lose those of a pattern that it drops.
+// Handlers follow their files, and a library knows which patterns its invented name has.
+std::optional<ApiError> refuse_dropping(const NamedReader& reader, const std::string& name,
+                                        const std::vector<std::string>& patterns,
+                                        std::optional<Duration> keep) {
+    const bool is_of_handlers = name.substr(0, name.find('.')) == api::kHandlersReader;
+    if (!reader.has_patterns || is_of_handlers ||
+        keep.value_or(reader.saved().keep) <= NamedReaders::kInventedNameKeep)
+        return std::nullopt;
+    for (const std::string& former : reader.patterns)
+        if (std::ranges::none_of(
+                patterns, [&](const std::string& one) { return config::glob_covers(one, former); }))
+            return ApiError{"other_topics",
+                            "the durable subscription " + name + " also reads " + former +
+                                ", whose messages it would skip: give that pattern too, choose "
+                                "another name, or delete this one with `hearsay unsubscribe " +
+                                name + "`"};
+    return std::nullopt;
 }
 
 }  // namespace
@@ -124,7 +145,8 @@ private:
     std::map<crypto::NodeId, std::uint64_t> last_runs_;  // of each publisher among those
 };
 
-std::optional<ApiError> Follower::begin(const FollowOptions& options) {
+std::optional<ApiError> Follower::begin(const std::vector<std::string>& patterns,
+                                        const FollowOptions& options) {
     const gossip::ReplayStart& start = options.start;
     if (!start.since && !start.after && !start.in_order && !options.name) return std::nullopt;
     ApiError problem{"bad_request", ""};
@@ -137,6 +159,26 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
         named_ = feed_.readers().enter(program_.user(), *options.name, feed_.now().wall, problem,
                                        program_.may(ApiRight::crowd, ""));
     if (!problem.message.empty()) return problem;
+    if (named_ != nullptr) {
+        if (auto error = refuse_dropping(*named_, *options.name, patterns, options.keep)) {
+            named_ = nullptr;
+            return error;
+        }
+        feed_.backlogs().admit(*named_);
+        named_->backlog.rewind();
+        named_->follower = this;
+    }
+    open(options);
+    return std::nullopt;
+}
+
+void Follower::stand_in(NamedReader& reader, const FollowOptions& options) {
+    named_ = &reader;
+    open(options);
+}
+
+void Follower::open(const FollowOptions& options) {
+    const gossip::ReplayStart& start = options.start;
     is_unsaved_ = named_ != nullptr && named_->is_new();
     is_resumed_ = named_ != nullptr && !is_unsaved_;
     replay_end_ = feed_.node().begin_replay({.in_order = start.in_order}).position();
@@ -151,7 +193,6 @@ std::optional<ApiError> Follower::begin(const FollowOptions& options) {
         tail_ = &feed_.tail(start.in_order);
     else
         feed_.add_follower();
-    return std::nullopt;
 }
 
 Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& options) const {
@@ -274,13 +315,16 @@ gossip::ReplayFilter Follower::make_filter() {
 
 void Follower::note_patterns_changed() {
     if (tail_ != nullptr && !cursor_) tail_->readers().set(number_, *this, topics_.texts());
-    if (named_ == nullptr || named_->patterns == topics_.texts()) return;
+    if (named_ == nullptr) return;
+    named_->has_patterns = true;
+    if (named_->patterns == topics_.texts()) return;
     named_->patterns = topics_.texts();
     feed_.confirmations().urge_saving();
 }
 
 void Follower::stop() {
     if (!is_on()) return;
+    if (named_ != nullptr) named_->backlog.leave(feed_.now().monotonic);
     if (named_ != nullptr) named_->leave(std::move(*cursor_), feed_.now().wall);
     named_ = nullptr;
     cursor_.reset();
@@ -310,6 +354,7 @@ std::optional<ApiError> Follower::confirm(const std::optional<gossip::MessageId>
         on_saved = [&node = feed_.node(), reply = std::move(on_saved)](const std::string& problem) {
             node.when_saved("kept", [reply, problem](const std::string&) { reply(problem); });
         };
+    if (reader->backlog.is_in_use()) on_saved = feed_.after_backlogs(std::move(on_saved));
     feed_.confirmations().add(std::move(on_saved));
     return std::nullopt;
 }
@@ -326,12 +371,18 @@ bool Follower::is_replaying() {
         if (feed_.node().is_looking_back()) return true;
         replay_end_ = feed_.node().begin_replay(*std::exchange(end_when_fetched_, {})).position();
     }
-    return cursor_ && cursor_->position() < replay_end_;
+    return cursor_ && (reads_backlog() || cursor_->position() < replay_end_);
 }
 
 bool Follower::can_follow() const {
     return cursor_ && has_room_to_follow() &&
-           feed_.node().state_of(*cursor_) == gossip::ReplayState::readable;
+           (reads_backlog() ? can_read_backlog()
+                            : feed_.node().state_of(*cursor_) == gossip::ReplayState::readable);
+}
+
+// Without a network no batch can be opened, and the host may return to its own.
+bool Follower::can_read_backlog() const {
+    return named_->backlog.can_send() && feed_.node().begin_replay({}).position();
 }
 
 void Follower::follow() {
@@ -353,20 +404,70 @@ void Follower::follow(std::size_t looks) {
 }
 
 void Follower::read(std::size_t looks, std::size_t queued_max) {
+    if (reads_backlog() && can_read_backlog()) read_backlog(queued_max);
     std::optional<gossip::Snapshot> hosts;
-    while (has_room_to_follow() && program_.queued() < queued_max) {
+    while (!reads_backlog() && has_room_to_follow() && program_.queued() < queued_max) {
         const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
         if (!step.gap && step.messages.empty()) return;
+        if (step.gap && named_ != nullptr) named_->note_gap(step.gap, feed_.now().wall);
         if (step.gap) tell_gap(step.gap);
-        if (precedes_start(step) ||
-            (named_ != nullptr &&
-             is_older_than_name(*named_, step, feed_.node(), hosts, feed_.now()))) {
-            if (named_ != nullptr) note_step_skipped(*named_, step);
-            continue;
-        }
+        if (skips(step, hosts)) continue;
         for (const gossip::Delivery& delivery : step.messages)
             if (!send(delivery, step)) return cursor_->put_back(step.position_of(delivery));
     }
+}
+
+void Follower::read_backlog(std::size_t queued_max) {
+    const Backlog::Receiver receiver{
+        [&] { return has_room_to_follow() && program_.queued() < queued_max; },
+        [&](const gossip::Delivery& message) {
+            if (!filter_.wants_topic(message.topic) || !program_.admits(message)) return false;
+            program_.add_message(message);
+            return true;
+        },
+        [&](const gossip::Gap& gap) { tell_gap(gap); }};
+    named_->backlog.send(feed_.node(), receiver, feed_.now().monotonic);
+}
+
+void Follower::spill(bool takes_all) {
+    const NodePort& node = feed_.node();
+    const gossip::Position first_sent = named_->first_sent();
+    gossip::Position last_lacked;
+    bool is_any_sent = false;
+    std::erase_if(named_->leaving, [&](const auto& batch) {
+        const gossip::Position& place = order_ ? batch->ordered : batch->arrived;
+        if (batch->is_lost || !place) return batch->is_lost;
+        const bool is_lacked = cursor_->lacks(place);
+        const bool is_sent = first_sent && (first_sent < place || first_sent.is_in_batch_of(place));
+        if (is_lacked) last_lacked = std::max(last_lacked, place);
+        is_any_sent |= is_sent;
+        return !is_lacked && !is_sent;
+    });
+    if (!takes_all && !last_lacked && !is_any_sent) return;
+    named_->begin_spill(node, feed_.now());
+    std::optional<gossip::Snapshot> hosts;
+    while ((takes_all || (last_lacked && cursor_->lacks(last_lacked))) &&
+           feed_.backlogs().has_room(named_->backlog)) {
+        std::size_t looks = SIZE_MAX;
+        const gossip::ReplayStep step = node.replay(*cursor_, filter_, looks);
+        if (step.messages.empty()) named_->spill_gap(step);
+        if (!step.gap && step.messages.empty()) break;
+        if (!step.messages.empty() && !skips(step, hosts))
+            named_->spill(step, is_out_of_order(step.messages.front(), step), node);
+    }
+    std::erase_if(named_->leaving, [&](const auto& batch) {
+        const gossip::Position& place = order_ ? batch->ordered : batch->arrived;
+        return place && !cursor_->lacks(place);
+    });
+}
+
+// Whether the step's messages are older than the reader.
+bool Follower::skips(const gossip::ReplayStep& step, std::optional<gossip::Snapshot>& hosts) {
+    const bool is_older =
+        precedes_start(step) ||
+        (named_ != nullptr && is_older_than_name(*named_, step, feed_.node(), hosts, feed_.now()));
+    if (is_older && named_ != nullptr) note_step_skipped(*named_, step);
+    return is_older;
 }
 
 // An automatic leaf knows only roughly when it was spared a batch. But if a later one was here
@@ -377,19 +478,24 @@ bool Follower::precedes_start(const gossip::ReplayStep& step) const {
     return first.spared_at != Instant::max() && wire::route_of(first.epoch) == 0;
 }
 
+// To be called once for each batch or message that the reader gets.
+bool Follower::is_out_of_order(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
+    if (!order_) return false;
+    // What was in order the first time is so again, whatever the reader has confirmed since.
+    const bool was_in_order = named_ != nullptr && named_->take_sent_in_order(delivery.id);
+    // Before it resumed, a name may have had later messages that it has not confirmed.
+    const bool may_have_had_later =
+        is_resumed_ && ((step.overtaken_at && step.overtaken_at < replay_end_ && !step.is_ahead) ||
+                        (!was_in_order &&
+                         resumed_->has_finished_later(delivery, step, step.batch >= replay_end_)));
+    return order_->note_sent(delivery, step) || may_have_had_later;
+}
+
 bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
     if (!has_room_to_follow()) return false;
     if (program_.admits(delivery)) {
         if (named_ != nullptr) named_->note_sent(delivery, step);
-        // What was in order the first time is so again, whatever the reader has confirmed since.
-        const bool was_in_order = named_ != nullptr && named_->take_sent_in_order(delivery.id);
-        // Before it resumed, a name may have had later messages that it has not confirmed.
-        const bool may_have_had_later =
-            order_ && is_resumed_ &&
-            ((step.overtaken_at && step.overtaken_at < replay_end_ && !step.is_ahead) ||
-             (!was_in_order &&
-              resumed_->has_finished_later(delivery, step, step.batch >= replay_end_)));
-        if (order_ && (order_->note_sent(delivery, step) || may_have_had_later)) {
+        if (is_out_of_order(delivery, step)) {
             gossip::Delivery flagged = delivery;
             flagged.is_out_of_order = true;
             if (named_ != nullptr) named_->note_flagged();
@@ -416,7 +522,6 @@ void Follower::fall_behind(const gossip::Cursor& cursor) {
 
 void Follower::tell_gap(const gossip::Gap& gap) {
     if (gap.reason != gossip::ReplayGap::never_came) missed_ += gap.missed;
-    if (named_ != nullptr) named_->note_gap(gap, feed_.now().wall);
     // Its own id a named reader cannot have made up.
     const bool is_own_id = is_resumed_ && gap.reason == gossip::ReplayGap::unknown_id;
     program_.add_gap(is_own_id ? gossip::ReplayGap::restarted : gap.reason, gap.missed);

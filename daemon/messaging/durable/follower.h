@@ -41,11 +41,18 @@ public:
     Follower& operator=(const Follower&) = delete;
 
     // If the request asks for it, and before its topics are added.
-    std::optional<ApiError> begin(const FollowOptions& options);
+    std::optional<ApiError> begin(const std::vector<std::string>& patterns,
+                                  const FollowOptions& options);
+    // Instead of that, to fill the backlog of a name that no program reads.
+    void stand_in(NamedReader& reader, const FollowOptions& options);
     // From when on a pattern of that request is wanted. Precondition: begin() has accepted it.
     Instant beginning_of(const std::string& pattern, const FollowOptions& options) const;
     // Has what routes have carried since then fetched. The same precondition.
     void look_back(const std::vector<std::string>& patterns, const FollowOptions& options);
+    // How much of that age the store still has whole. nullopt: a known name has resumed instead.
+    std::optional<Duration> reach_back(Duration since) const {
+        return is_resumed_ ? std::nullopt : std::optional(feed_.node().reach_back(since, filter_));
+    }
     // A new name has its place on disk before the reply, and reads nothing until then.
     bool is_unsaved() const { return is_unsaved_; }
     // Precondition: is_unsaved().
@@ -75,15 +82,27 @@ public:
     void follow();
     // For a channel, with its share of a turn's looks. It joins the Tail if it gets there.
     void follow(std::size_t looks);
+    // Of a name: moves all that is not confirmed into its backlog, up to the last batch that is
+    // leaving the store, or to the end if it `takes_all`.
+    void spill(bool takes_all);
     // These two are for the Tail. False: there is no room.
     bool take_from_tail(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
     void fall_behind(const gossip::Cursor& cursor);
     // Who reads under a name gets the rest from the next daemon: this one hears no confirmation.
     void end_named() { is_named_over_ = true; }
+    BacklogTotals backlog() const {
+        return named_ == nullptr ? BacklogTotals() : named_->backlog.totals();
+    }
     // Messages that had left the store before they were read.
     std::uint64_t missed() const { return missed_; }
 
 private:
+    void open(const FollowOptions& options);
+    bool reads_backlog() const { return named_ != nullptr && named_->backlog.has_unread(); }
+    bool can_read_backlog() const;
+    void read_backlog(std::size_t queued_max);
+    bool skips(const gossip::ReplayStep& step, std::optional<gossip::Snapshot>& hosts);
+    bool is_out_of_order(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
     gossip::Cursor find_place(const FollowOptions& options);
     Instant stated_beginning(const FollowOptions& options) const;
     bool has_room_to_follow() const;

@@ -26,6 +26,17 @@ NamedReader::StreamName stream_within(const crypto::Uid& batch) {
 
 gossip::MessageId behind(const crypto::Uid& batch) { return {batch, UINT32_MAX}; }
 
+bool is_recent(WallTime gap_at, WallTime now) {
+    return now.ms < gap_at.ms + static_cast<std::uint64_t>(Backlog::kGapReadTime /
+                                                           std::chrono::milliseconds(1));
+}
+
+// A batch whose deadline has passed has no bytes either, and becomes a gap when it is read.
+std::shared_ptr<const Bytes> bytes_to_keep(const crypto::Uid& batch, bool is_kept,
+                                           const NodePort& node) {
+    return std::make_shared<Bytes>(is_kept ? Bytes() : node.export_batch(batch).value_or(Bytes()));
+}
+
 }  // namespace
 
 void NumberRanges::add(Range range) {
@@ -93,9 +104,10 @@ std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
 
 void NamedReader::leave(gossip::Cursor cursor, WallTime now) {
     cursor_ = std::move(cursor);
-    is_gap_queued_ |= now.ms < last_gap_at_.ms + kGapReadMs;
+    is_gap_queued_ |= is_recent(last_gap_at_, now);
     saved_.used = now;
     is_read_ = false;
+    follower = nullptr;
 }
 
 bool NamedReader::has_finished(const gossip::ReplayBatch& batch) const {
@@ -132,7 +144,7 @@ void NamedReader::note_sent(const gossip::Delivery& delivery, const gossip::Repl
                      is_kept ? delivery.kept_number : delivery.seq, delivery.created.ms,
                      delivery.created.ms + delivery.lifetime_ms, step.position_of(delivery),
                      delivery.payload.size(), false, false, step.follows_open,
-                     std::exchange(last_gap_, {})});
+                     std::exchange(last_gap_, {}), delivery.hops, delivery.may_repeat});
     is_gap_queued_ = false;
     sent_bytes_ += delivery.payload.size();
     if (!step.follows_open) newest_ = delivery.id;
@@ -155,16 +167,30 @@ void NamedReader::note_gap(const gossip::Gap& gap, WallTime now) {
 }
 
 bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
+    backlog.is_place_due |= backlog.has_unwritten();
+    if (backlog.confirm(message, alone)) {
+        if (!alone) confirmed_ = message;
+        return true;
+    }
     const auto found = std::find_if(sent_.begin(), sent_.end(),
                                     [&](const Sent& sent) { return sent.id == message; });
+    // The place also passes what has moved into the backlog.
     if (found == sent_.end())
-        return confirmed_ == message || saved_.last == message ||
-               saved_.last == behind(message.uid);
+        return confirmed_ == message ||
+               (backlog.is_empty() &&
+                (saved_.last == message || saved_.last == behind(message.uid)));
+    backlog.confirm_later(alone);
     if (alone && found != sent_.begin()) {
         take_out(found);
         return true;
     }
-    for (auto left = found - sent_.begin(); left >= 0; --left) {
+    finish_sent(static_cast<std::size_t>(found - sent_.begin()) + 1);
+    confirmed_ = message;
+    return true;
+}
+
+void NamedReader::finish_sent(std::size_t count) {
+    for (; count > 0; --count) {
         const Sent& sent = sent_.front();
         if (!sent.follows_open) {
             saved_.last = sent.is_last ? behind(sent.id.uid) : sent.id;
@@ -173,8 +199,70 @@ bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {
         take_out(sent_.begin());
     }
     if (sent_.empty() && newest_) saved_.last = newest_;
-    confirmed_ = message;
-    return true;
+}
+
+gossip::Position NamedReader::first_sent() const {
+    return sent_.empty() ? gossip::Position()
+                         : std::ranges::min_element(sent_, {}, &Sent::position)->position;
+}
+
+void NamedReader::begin_spill(const NodePort& node, Now now) {
+    if (!backlog.has_unwritten() || !before_spill_) before_spill_ = saved_;
+    for (auto next = sent_.begin(); next != sent_.end();) {
+        const Sent& first = *next;
+        if (first.gap_before) backlog.add_sent({first.gap_before}, {}, now.monotonic);
+        BacklogRow row{{},
+                       first.id.uid,
+                       bytes_to_keep(first.id.uid, first.stream.publisher.is_zero(), node),
+                       {},
+                       first.created_ms,
+                       first.hops,
+                       first.may_repeat,
+                       first.is_flagged};
+        std::vector<std::size_t> sizes;
+        do {
+            row.messages.add(next->id.index);
+            sizes.push_back(next->size);
+        } while (++next != sent_.end() && next->id.uid == row.uid && !next->gap_before &&
+                 next->id.index > std::prev(next)->id.index);
+        backlog.add_sent(std::move(row), sizes, now.monotonic);
+    }
+    if (!sent_.empty()) finish_sent(sent_.size());
+    const bool may_be_unread = is_gap_queued_ || (is_read_ && is_recent(last_gap_at_, now.wall));
+    if (last_gap_ && may_be_unread) backlog.add_sent({last_gap_}, {}, now.monotonic);
+    last_gap_ = {};
+    is_gap_queued_ = false;
+}
+
+// For its record, a batch that is in the backlog is as good as confirmed.
+void NamedReader::spill(const gossip::ReplayStep& step, bool is_out_of_order,
+                        const NodePort& node) {
+    const gossip::Delivery& last = step.messages.back();
+    BacklogRow row{{},
+                   last.id.uid,
+                   bytes_to_keep(last.id.uid, last.kept_number != 0, node),
+                   {},
+                   last.created.ms,
+                   last.hops,
+                   last.may_repeat,
+                   is_out_of_order};
+    for (const gossip::Delivery& one : step.messages) row.messages.add(one.id.index);
+    backlog.add(std::move(row));
+    note_sent(last, step);
+    finish_sent(1);
+}
+
+// The place passes the gap too, or each restart would add it to the backlog again.
+void NamedReader::spill_gap(const gossip::ReplayStep& step) {
+    if (step.gap) backlog.add({step.gap});
+    if (step.passed) saved_.last = newest_ = behind(*step.passed);
+}
+
+const NamedReader::Saved& NamedReader::safe_to_save() {
+    if (!backlog.has_unwritten()) before_spill_.reset();
+    if (!before_spill_) return saved_;
+    before_spill_->used = saved_.used;
+    return *before_spill_;
 }
 
 // A batch is finished with the last of its messages.

@@ -8,10 +8,11 @@
 #include <utility>
 #include <vector>
 
-#include "daemon/gossip/types/outputs.h"
-#include "daemon/gossip/types/replay.h"
+#include "daemon/messaging/durable/backlog.h"
 
 namespace hearsay::host {
+
+class Follower;
 
 // Numbers as ranges that neither overlap nor touch, ascending.
 class NumberRanges {
@@ -54,9 +55,6 @@ public:
     // Ranges are counted after so many batches, so there can be so many more.
     static constexpr std::size_t kTrimInterval = 1024;
 
-    // Nothing confirms a gap. A program that ends this soon after one may have failed at its start.
-    static constexpr std::uint64_t kGapReadMs = 10'000;
-
     struct StreamName {
         crypto::NodeId publisher;
         std::uint64_t epoch = 0;
@@ -84,6 +82,7 @@ public:
     // Where resume() would go on, if the reader has left while this daemon ran.
     std::optional<gossip::Cursor> first_unfinished() const;
     void leave(gossip::Cursor cursor, WallTime now);
+    bool has_cursor() const { return cursor_.has_value(); }
     bool is_read() const { return is_read_; }
     // Nobody has read under its name yet.
     bool is_new() const { return is_new_; }
@@ -104,24 +103,41 @@ public:
     void note_flagged() { sent_.back().is_flagged = true; }
     // True once for each unconfirmed message that the previous connection was sent in order.
     bool take_sent_in_order(const gossip::MessageId& id) { return sent_in_order_.erase(id) > 0; }
-    // A reader that ends before it has got to this gap, or within kGapReadMs, is sent it again.
+    // A reader that ends before it has got to this gap, or soon after, is sent it again.
     void note_gap(const gossip::Gap& gap, WallTime now);
     // An earlier place of this name had to make room for another reader.
     bool was_evicted() const { return was_evicted_; }
     void set_evicted() { was_evicted_ = true; }
     bool is_full() const {
-        return sent_.size() >= kUnconfirmedMax || sent_bytes_ >= kUnconfirmedBytesMax;
+        return sent_.size() + backlog.sent_count() >= kUnconfirmedMax ||
+               sent_bytes_ + backlog.sent_bytes() >= kUnconfirmedBytesMax;
     }
     // That message and, unless `alone`, all that were sent before it. False: it is not among them.
     bool confirm(const gossip::MessageId& message, bool alone);
     // True once after a kept message was confirmed.
     bool take_confirmed_kept() { return std::exchange(has_confirmed_kept_, false); }
 
+    // The place of the first message that was sent from the store and is not confirmed, if any.
+    gossip::Position first_sent() const;
+    // Moves those messages into the backlog, with the gaps that the program may not have read.
+    // To be called before the two below, which put further ones behind them.
+    void begin_spill(const NodePort& node, Now now);
+    void spill(const gossip::ReplayStep& step, bool is_out_of_order, const NodePort& node);
+    // For a step without messages.
+    void spill_gap(const gossip::ReplayStep& step);
+    // What the file of places may say: a batch is not finished before its row is on disk.
+    const Saved& safe_to_save();
+
     Saved& saved() { return saved_; }
     const Saved& saved() const { return saved_; }
     void forget_expired(WallTime now);
 
+    Backlog backlog;
+    // Batches on its topics that have left the store, and that it may lack.
+    std::deque<std::shared_ptr<const gossip::LeavingBatch>> leaving;
+    Follower* follower = nullptr;            // of the program that reads now
     std::vector<std::string> patterns{"*"};  // as last read; a stored place may lack them
+    bool has_patterns = false;               // they are known
     std::optional<Now> began_at;             // by both clocks; see redate_beginning()
     bool is_older_than_process = false;      // then its monotonic time is only an upper bound
 
@@ -145,8 +161,11 @@ private:
         bool is_batch_sent = false;  // to its end
         bool follows_open = false;   // so the place on disk must stay before it
         gossip::Gap gap_before;
+        std::uint8_t hops = 0;
+        bool may_repeat = false;
         bool is_flagged = false;
     };
+    void finish_sent(std::size_t count);
     void end_batch();
     void take_out(const std::deque<Sent>::iterator& taken);
     void finish(const StreamName& name, std::uint64_t seq, std::uint64_t ends_ms);
@@ -156,6 +175,7 @@ private:
     void unmark_before(const gossip::Position& place);
 
     Saved saved_;
+    std::optional<Saved> before_spill_;  // valid while the backlog has unwritten rows
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
     std::set<gossip::MessageId> sent_in_order_;      // at most kUnconfirmedMax

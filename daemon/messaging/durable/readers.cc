@@ -20,7 +20,7 @@ constexpr std::uint64_t kTimeToComeBackMs = 60'000;
 
 // A loss is stored as the place of a user that cannot exist: it outlasts restarts, and expires with
 // the last place that it stands for.
-std::pair<uid_t, std::string> key_of_loss() { return {static_cast<uid_t>(-1), "lost"}; }
+std::pair<uid_t, std::string> key_of_loss() { return {NamedReaders::kUserOfLoss, "lost"}; }
 
 using MaybeId = std::optional<gossip::MessageId>;
 
@@ -157,7 +157,8 @@ bool NamedReaders::may_have_lost(Duration keep, WallTime now) const {
 
 bool NamedReaders::make_room(std::optional<uid_t> user) {
     const auto end_of = [](const NamedReader& reader) {
-        return reader.saved().used.ms + in_ms(reader.saved().keep);
+        return std::pair(!reader.backlog.is_empty(),
+                         reader.saved().used.ms + in_ms(reader.saved().keep));
     };
     auto oldest = readers_.end();
     for (auto entry = readers_.begin(); entry != readers_.end(); ++entry) {
@@ -168,17 +169,23 @@ bool NamedReaders::make_room(std::optional<uid_t> user) {
     if (oldest == readers_.end()) return false;
     evicted_.push_back(oldest->first);
     if (evicted_.size() > kEvictedMax) evicted_.pop_front();
-    readers_.erase(oldest);
-    return true;
+    return remove(ReaderName(oldest->first));
+}
+
+bool NamedReaders::remove(const ReaderName& name) {
+    const auto removed = readers_.extract(name);
+    if (removed && removed.mapped().backlog.is_in_use()) removed_.push_back(name);
+    return !removed.empty();
 }
 
 void NamedReaders::forget_old(WallTime now) {
-    for (auto& [key, reader] : readers_)
-        if (is_of_unset_clock(reader.saved().used, now)) reader.saved().used = now;
-    std::erase_if(readers_, [&](const auto& entry) {
-        const NamedReader::Saved& saved = entry.second.saved();
-        return !entry.second.is_read() && saved.used.ms + in_ms(saved.keep) < now.ms;
-    });
+    for (auto next = readers_.begin(); next != readers_.end();) {
+        auto& [name, reader] = *next++;
+        NamedReader::Saved& saved = reader.saved();
+        if (is_of_unset_clock(saved.used, now)) saved.used = now;
+        if (!reader.is_read() && saved.used.ms + in_ms(saved.keep) < now.ms)
+            remove(ReaderName(name));
+    }
 }
 
 std::set<std::string> NamedReaders::patterns(WallTime now) {
@@ -193,6 +200,7 @@ Bytes NamedReaders::encode_patterns() const {
     Bytes content;
     ByteWriter writer(content);
     for (const auto& [key, reader] : readers_) {
+        if (!reader.has_patterns && reader.patterns == NamedReader().patterns) continue;
         writer.u32(key.first);
         writer.u8(static_cast<std::uint8_t>(key.second.size()));
         writer.bytes(bytes_of(key.second));
@@ -211,7 +219,9 @@ void NamedReaders::decode_patterns(ByteView content) {
         NamedReader* const known = find(user, std::string(text_of(reader.bytes(reader.u8()))));
         std::vector<std::string> patterns(reader.u16());
         for (std::string& pattern : patterns) pattern = text_of(reader.bytes(reader.u16()));
-        if (known != nullptr && reader.ok()) known->patterns = std::move(patterns);
+        if (known == nullptr || !reader.ok()) continue;
+        known->has_patterns = true;
+        known->patterns = std::move(patterns);
     }
 }
 
@@ -227,9 +237,38 @@ Bytes NamedReaders::encode(WallTime now) {
         writer.u32(user);
         writer.u8(static_cast<std::uint8_t>(name.size()));
         writer.bytes(bytes_of(name));
-        write_reader(writer, reader.saved());
+        write_reader(writer, reader.safe_to_save());
     }
     return content;
+}
+
+Bytes NamedReaders::encode_place(const NamedReader& reader) {
+    Bytes place;
+    ByteWriter writer(place);
+    write_reader(writer, reader.saved());
+    return place;
+}
+
+NamedReader* NamedReaders::merge_place(const ReaderName& name, ByteView place, WallTime now) {
+    NamedReader::Saved stored;
+    ByteReader bytes(place);
+    const bool is_whole = read_reader(bytes, stored);
+    NamedReader* const known = find(name.first, name.second);
+    if (known != nullptr && is_whole) {
+        for (const auto& [stream_name, stream] : stored.streams) {
+            NamedReader::Stream& own = known->saved().streams[stream_name];
+            own.ends_ms = std::max(own.ends_ms, stream.ends_ms);
+            for (const NumberRanges::Range& range : stream.finished.all()) own.finished.add(range);
+        }
+    }
+    if (known != nullptr || !is_whole || !may_have_lost(stored.keep, now) ||
+        readers_.size() >= kCountMax)
+        return known;
+    NamedReader& found = readers_[name];
+    found.saved() = std::move(stored);
+    found.saved().used = now;
+    found.set_known();
+    return &found;
 }
 
 bool NamedReaders::decode(ByteView content, WallTime now) {

@@ -33,6 +33,10 @@ public:
     // The file is written as a whole, and not more often than this.
     static constexpr Duration kSaveInterval = std::chrono::seconds(1);
 
+    // A library that follows without a name invents one, whose place is kept for this long.
+    static constexpr Duration kInventedNameKeep = std::chrono::minutes(1);
+    static constexpr uid_t kUserOfLoss = static_cast<uid_t>(-1);
+
     static bool is_valid_name(std::string_view name);
 
     // For somebody who begins to read: NamedReader::resume() follows. nullptr: `why` says why not.
@@ -44,6 +48,17 @@ public:
     void for_each(const std::function<void(NamedReader&)>& visit) {
         for (auto& [key, reader] : readers_) visit(reader);
     }
+    // Likewise, without the record of a loss.
+    template <typename Visit>
+    void for_each_named(const Visit& visit) {
+        for (auto& [name, reader] : readers_)
+            if (name.first != kUserOfLoss) visit(name, reader);
+    }
+    // With its backlog. False: there is no such name. Precondition: nobody reads under it.
+    bool remove(const ReaderName& name);
+    // The names that have gone since the last call, and whose backlogs the database may have.
+    std::vector<ReaderName> take_removed() { return std::exchange(removed_, {}); }
+    bool has_removed() const { return !removed_.empty(); }
     // Visits the places that are still kept, and that no program reads now.
     using VisitAbsent = std::function<void(uid_t user, const std::string& name, NamedReader&)>;
     void for_each_absent(WallTime now, const VisitAbsent& visit);
@@ -66,6 +81,11 @@ public:
     // connection points to its reader.
     bool decode(ByteView content, WallTime now);
 
+    // The database of backlogs stores a reader's record with its rows, so it may be ahead of the
+    // file. The second adds what that record has finished. Null: the name has gone.
+    static Bytes encode_place(const NamedReader& reader);
+    NamedReader* merge_place(const ReaderName& name, ByteView place, WallTime now);
+
 private:
     void forget_old(WallTime now);
     // Of that user, if it is given.
@@ -73,6 +93,7 @@ private:
 
     std::map<std::pair<uid_t, std::string>, NamedReader> readers_;
     std::deque<std::pair<uid_t, std::string>> evicted_;
+    std::vector<ReaderName> removed_;
 };
 
 }  // namespace hearsay::host

@@ -19,7 +19,7 @@ std::optional<ApiError> Subscriber::subscribe(const std::vector<std::string>& pa
     TopicPatterns wanted = topics_;
     auto error = patterns.empty() ? ApiError{"bad_topic", "a topic pattern is needed"}
                                   : add_patterns(wanted, patterns);
-    if (!error) error = follower_.begin(options);
+    if (!error) error = follower_.begin(patterns, options);
     if (error) return error;
     for (const std::string& pattern : patterns)
         wanted.set_beginning(pattern, follower_.beginning_of(pattern, options));

@@ -56,6 +56,11 @@ void FinishedJobs::follow_clock(Now now) {
         batch.ends_ms += static_cast<std::uint64_t>(std::min(step_ms, kStepMaxMs));
 }
 
+void FinishedJobs::prolong(const crypto::Uid& batch, WallTime now) {
+    if (const auto found = batches_.find(batch); found != batches_.end())
+        found->second.ends_ms = std::max(found->second.ends_ms, now.ms);
+}
+
 void FinishedJobs::forget_expired(WallTime now) {
     std::uint64_t until_ms = now.ms - std::min(now.ms, kMarginMs);
     if (batches_.size() > batches_max_) {

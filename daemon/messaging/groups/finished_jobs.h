@@ -29,6 +29,8 @@ public:
     // confirmed if that is certain, since only a confirmed job keeps its id taken.
     void append_to(JobRanges& ranges, bool is_all, WallTime now) const;
     void forget_expired(WallTime now);
+    // The batch can still be read, so its finished jobs are remembered as if it ended now.
+    void prolong(const crypto::Uid& batch, WallTime now);
     // The store keeps messages by the monotonic clock, so a wall clock that is set forward must not
     // end the memory of their jobs. To be called before forget_expired().
     void follow_clock(Now now);

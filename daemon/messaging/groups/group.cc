@@ -387,7 +387,7 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
                 break;
             using enum Workers::Fit;
             const Workers::Fit fit = workers_.fit_of(key, *job, now.monotonic);
-            if (job->ends_ms <= now.wall.ms || fit == no || jobs_.is_key_busy(*job)) continue;
+            if (!jobs_.is_alive(*job, now) || fit == no || jobs_.is_key_busy(*job)) continue;
             if (fit == alone_when_idle) {
                 if (!workers_.reserve(key, *job, now)) continue;
                 wake_at(now.monotonic);

@@ -223,6 +223,11 @@ Instant QueueGroups::catching_up_until() const {
     return (is_catching_up(node_.sync().overall()) ? now().monotonic : synced_at_) + kCatchUpTime;
 }
 
+void QueueGroups::hold_needed(const gossip::LeavingBatches& leaving) {
+    for (const auto& batch : leaving)
+        for (auto& [name, group] : groups_) group.reader().overtime().offer(batch, now().monotonic);
+}
+
 bool QueueGroups::may_read() const {
     return has_left_ || (node_.sync().values != gossip::SyncStage::syncing && !farewells_due_);
 }

@@ -71,6 +71,9 @@ public:
     // To be called every few seconds.
     void forget_unused();
     void add_patterns_to(std::set<std::string>& patterns) const;
+    bool has_any() const { return !groups_.empty(); }
+    // Each group holds those whose jobs still wait for its workers.
+    void hold_needed(const gossip::LeavingBatches& leaving);
 
     bool has_work() const;
     // Not while the node delivers.

@@ -92,6 +92,8 @@ void JobReader::choose_queues_ahead() {
 gossip::Gap JobReader::read(const std::vector<std::string>& patterns, Now now) {
     gossip::ReplayFilter filter = filter_of_jobs(patterns, hidden_);
     filter.has_finished_message = [&](const JobId& id) { return jobs_.is_finished(id); };
+    // Another group may hold a batch of whose finished jobs this one knows nothing any more.
+    filter.takes_expired = [&](const crypto::Uid& batch) { return overtime_.holds(batch); };
     const Accepts is_awaited = [&](const JobMessage& message) {
         return std::ranges::any_of(
             ahead_for_, [&](const auto& key) { return jobs_.queues().at(key).accepts(message); });
@@ -159,7 +161,9 @@ void JobReader::add_jobs(const gossip::ReplayStep& step, const Accepts& accepts,
         const std::uint64_t dated_end_ms = one.created.ms + one.lifetime_ms;
         const std::uint64_t ends_ms =
             std::max(dated_end_ms, now.wall.ms + JobTable::kLifetimeMsMin);
-        message.is_overdue = dated_end_ms + JobTable::kExpiryMarginMs <= now.wall.ms;
+        message.is_overdue =
+            dated_end_ms + JobTable::kExpiryMarginMs <= now.wall.ms && !overtime_.holds(one.id.uid);
+        message.has_default_lifetime = one.has_default_lifetime;
         if (!accepts || accepts(message)) jobs_.add(one.id, std::move(message), ends_ms, now);
     }
 }

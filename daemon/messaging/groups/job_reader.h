@@ -6,6 +6,7 @@
 #include "daemon/messaging/groups/group.h"
 #include "daemon/messaging/groups/group_cut.h"
 #include "daemon/messaging/groups/hidden_topics.h"
+#include "daemon/messaging/groups/overtime.h"
 #include "daemon/messaging/port/node_port.h"
 
 namespace hearsay::host {
@@ -14,7 +15,10 @@ namespace hearsay::host {
 class JobReader final : public JobSource {
 public:
     JobReader(NodePort& node, JobTable& jobs)
-        : node_(node), jobs_(jobs), cursor_(node.begin_replay({.takes_late = true})) {}
+        : node_(node),
+          jobs_(jobs),
+          cursor_(node.begin_replay({.takes_late = true})),
+          overtime_(node, jobs, cursor_) {}
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
     void rewind(const std::vector<std::string>& patterns, WallTime began, Now now);
@@ -27,6 +31,7 @@ public:
     // If the caller lowers it, it rewinds.
     GroupCut& cut() { return cut_; }
     const GroupCut& cut() const { return cut_; }
+    Overtime& overtime() { return overtime_; }
     // Returns whether that is a change, after which the caller rewinds.
     bool leave_out(const HiddenTopics& hidden) {
         return std::exchange(hidden_, hidden).entries() != hidden.entries();
@@ -81,6 +86,7 @@ private:
     std::set<std::string> read_elsewhere_;
     WallTime read_elsewhere_since_;
     gossip::Cursor cursor_;
+    Overtime overtime_;
     // While the table is full of jobs that nobody takes, a second reader goes on for the queues
     // that are running empty. The first reads the same messages later, and reports the gaps.
     gossip::Cursor ahead_;

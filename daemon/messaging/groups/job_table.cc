@@ -13,6 +13,8 @@ constexpr Duration kForgetPause = std::chrono::seconds(10);
 constexpr std::uint64_t kDelaySkewMs = 1000;
 // The wall clock may be set meanwhile, so a timer is never far ahead.
 constexpr std::uint64_t kTimerAheadMsMax = 10'000;
+// A job that outlives its end is looked at again after one to two times this.
+constexpr std::uint64_t kProlongedMs = 5000;
 constexpr std::uint64_t kEndAheadMsMax = gossip::KeptMessage::kLifetimeMsMax;
 
 Instant instant_of(std::uint64_t wall_ms, Now now, std::uint64_t ahead_ms_max = kTimerAheadMsMax) {
@@ -57,6 +59,19 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
     job->changed_at = now.monotonic;
     ++revision_;
     if (is_available(*job)) enqueue(*job, now);
+}
+
+bool JobTable::is_alive(Job& job, Now now) {
+    if (job.ends_ms > now.wall.ms) return true;
+    if (!outlives_end || !outlives_end(job, now)) return false;
+    // Jobs with the same end share a range.
+    job.ends_ms = (now.wall.ms / kProlongedMs + 2) * kProlongedMs;
+    return true;
+}
+
+bool JobTable::has_open(const crypto::Uid& batch) const {
+    const auto first = open_.lower_bound({batch, 0});
+    return first != open_.end() && first->first.uid == batch;
 }
 
 void JobTable::set_line(Job& job, std::uint64_t line) {
@@ -469,8 +484,9 @@ void JobTable::sweep(Now now) {
     first_end_ms_ = UINT64_MAX;
     for (auto entry = open_.begin(); entry != open_.end();) {
         Job& job = (entry++)->second;
-        const bool has_ended = job.ends_ms <= now.wall.ms - kExpiryMarginMs && !job.is_leased;
         const bool is_waiting = job.state.status == JobStatus::waiting;
+        const bool has_ended = job.ends_ms <= now.wall.ms - kExpiryMarginMs && !job.is_leased &&
+                               !(is_waiting && is_alive(job, now));
         const Duration untold_for = now.monotonic - job.changed_at;
         if (has_ended && (is_waiting || untold_for >= 3 * kRetellAfter)) {
             if (is_waiting && !job.state.is_set_aside()) {

@@ -31,6 +31,7 @@ struct JobMessage {
     std::uint64_t line = 0;   // the hash of its key, if it has one
     // It was read so long after its end that the group may have started it and forgotten that.
     bool is_overdue = false;
+    bool has_default_lifetime = false;
 
     bool is_readable() const { return place || batch != nullptr || is_outline; }
     // This host has had it, and has it no longer.
@@ -193,6 +194,12 @@ public:
     Job* find(const JobId& id);
     bool is_finished(const JobId& id) const { return finished_.contains(id); }
 
+    // Returns whether the job may still be started. If it outlives its end, that is put off, so
+    // that other hosts believe its claim.
+    bool is_alive(Job& job, Now now);
+    bool has_open(const crypto::Uid& batch) const;
+    void keep_finished(const crypto::Uid& batch, WallTime now) { finished_.prolong(batch, now); }
+
     // A `line` of 0 changes nothing.
     void set_line(Job& job, std::uint64_t line);
     // Whether another job with its key is running.
@@ -235,6 +242,9 @@ public:
 
     // Jobs were finished by an operator or on another host, and not by a worker of this one.
     std::function<void(const JobRange&)> on_ended_elsewhere;
+
+    // Whether a waiting job goes on waiting beyond its end.
+    std::function<bool(const Job&, Now)> outlives_end;
 
     // These wait for the owner, who empties them.
     JobRanges untold;

@@ -181,6 +181,7 @@ void LocalGroup::follow_cut(Now now) {
 void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
     const Roster& roster = rosters.of(member_.name());
     follow_beginning(rosters, now);
+    reader_.overtime().follow(roster, now.monotonic);
     announced_patterns_ = roster.topics;
     announced_hidden_ = roster.hidden;
     // After a restart only this host's own value remembers what its patterns leave out.
@@ -284,6 +285,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
     }
     announce(now);
     reader_.forget_found();
+    reader_.overtime().release_unneeded(now);
     farewell_due_ = member_.awaits_farewell(now.monotonic);
     group_.serve(now, reader_.awaits_broadcasts() || farewell_due_);
     report_lost_retries(now);

@@ -92,6 +92,15 @@ public:
     virtual std::optional<std::span<const gossip::Delivery>> replay_batch(
         const gossip::Position& position) const = 0;
     virtual bool has_batch(const gossip::Position& position) const = 0;
+    virtual gossip::LeavingBatches take_leaving(bool /*retains*/) { return {}; }
+    virtual Duration reach_back(Duration since, const gossip::ReplayFilter& /*filter*/) const {
+        return since;
+    }
+    // For the backlogs of durable subscriptions: see Engine.
+    virtual std::unique_ptr<const gossip::OpenedBatch> reopen_batch(const crypto::Uid& /*uid*/,
+                                                                    const Bytes& /*bytes*/) const {
+        return nullptr;
+    }
 
     // For durable queues: see Engine. What has come from another host is to be verified.
     virtual std::optional<Bytes> export_batch(const crypto::Uid& uid) const = 0;

@@ -46,8 +46,8 @@ class Backups(JobsCase):
         a.call("network.pin")
         a.call("set", key="colour", value="green")
         a.call("tags.set", tags=["rack=1"], persist=True)
-        a.call("publish", b"x", topic="news", lifetime=86400)
         a.call("subscribe", topics=["news"], name="reader")
+        a.call("publish", b"x", topic="news", lifetime=86400)
         a.call("subscribe", topics=["news"], group="group")
         a.call("run.record", run="9f3c1a7be2d04c55", command=["true"])
         self.restart(a)  # which writes the files that otherwise wait for a timer

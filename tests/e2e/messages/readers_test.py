@@ -56,7 +56,7 @@ class Readers(Case):
         self.assertIn("100", shown["alarms"].stdout)
         self.assertNotIn("missing", shown["alarms"].stderr)
 
-    def test_a_durable_reader_gets_its_backlog_when_the_network_comes_late(self):
+    def test_a_durable_reader_gets_its_backlog_before_the_network_is_back(self):
         a, b = self.network_of("alpha", "beta")
         self.subscribe(b, "orders", name="shop").close()
         publish(a, "orders", range(100), lifetime=600)
@@ -64,22 +64,10 @@ class Readers(Case):
         b.stop()
         a.process.send_signal(signal.SIGSTOP)
         reader = self.subscribe(b.start(), "orders", name="shop")
-        self.assertEqual(reader.next_event("gap")[0]["reason"], "restarted")  # it has stopped waiting
-        a.process.send_signal(signal.SIGCONT)
         self.assertEqual(sorted(numbers_from(reader, 100)), list(range(100)))
-        self.assertTrue(reader.is_silent(0.3))
-
-    def test_an_ordered_durable_reader_waits_for_a_late_network(self):
-        a, b = self.network_of("alpha", "beta")
-        self.subscribe(b, "orders", name="shop", ordered=True).close()
-        publish(a, "orders", range(100), lifetime=600)
-        self.has_arrived(b, "orders", 100)
-        b.stop()
-        a.process.send_signal(signal.SIGSTOP)
-        reader = self.subscribe(b.start(), "orders", name="shop", ordered=True)
-        self.assertTrue(reader.is_silent(7))  # other readers get a gap after five seconds
         a.process.send_signal(signal.SIGCONT)
-        self.assertEqual(numbers_from(reader, 100), list(range(100)))
+        self.has_arrived(b, "orders", 100)
+        self.assertTrue(reader.is_silent(0.3))
 
     def test_workers_get_no_waiting_job_of_a_host_that_may_no_longer_publish_it(self):
         a, b, c, d = self.network_of("alpha", "beta", "gamma", "delta")

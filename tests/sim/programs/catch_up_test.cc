@@ -144,7 +144,9 @@ TEST_CASE("no message expires in the wait for what all hosts have lost",
     set_stopped(hosts, program, true);
     network.run_for(1s);
     publish_evenly(hosts, {0, "t", 1h}, 5, 100ms);
+    hosts.disk(kBehind).jobs.is_broken = true;  // or they would be in its backlog
     for (std::size_t host = 0; host < network.size(); ++host) network.stop_and_wait(host);
+    hosts.disk(kBehind).jobs.is_broken = false;
     for (std::size_t host = 0; host < network.size(); ++host) network.restart(host);
     set_stopped(hosts, program, false);
     publish_evenly(hosts, {0, "t", 3s}, 70, 100ms);
@@ -502,7 +504,7 @@ TEST_CASE("losses with different reasons are different gaps", "[sim][programs][c
     // A group has reported the jobs that expired as such.
     const auto& gaps = program.reader().gaps;
     REQUIRE(gaps.size() == (kind == CatchUpKind::worker ? 1 : 2));
-    if (gaps.size() == 2) CHECK(gaps.front().reason == (restarts ? restarted : dropped));
+    if (gaps.size() == 2) CHECK(gaps.front().reason == dropped);
     CHECK(gaps.back().reason == never_came);
 }
 

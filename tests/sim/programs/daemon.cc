@@ -30,6 +30,7 @@ Daemon::Daemon(Network& network, std::size_t node, Disk& disk)
         if (saving.file.content) INSIST(saving.state.decode(*saving.file.content));
         if (saving.file.patterns) saving.state.decode_second_file(*saving.file.patterns);
     }
+    messaging_.feed().backlogs().open(*this, {});
     keep_house();
 }
 
@@ -96,6 +97,23 @@ void Daemon::run_first_task() {
     task.on_done(disk_.jobs.run(task.file, task.work));
 }
 
+void Daemon::run(host::BacklogTransaction& transaction, std::function<void()> on_done) {
+    backlog_task_ = [this, &transaction, on_done = std::move(on_done)] {
+        disk_.backlogs->run(transaction, disk_.jobs.is_broken);
+        on_done();
+    };
+    after(disk_.jobs.sync_time, [this, number = ++backlog_tasks_] { end_backlog_task(number); });
+}
+
+void Daemon::end_backlog_task(std::uint64_t number) {
+    if (disk_.jobs.is_hanging) return after(100ms, [this, number] { end_backlog_task(number); });
+    if (number == backlog_tasks_) wait();
+}
+
+void Daemon::wait() {
+    if (backlog_task_) std::exchange(backlog_task_, nullptr)();
+}
+
 void Daemon::save_engine() {
     for (Bytes& record : engine_.take_kept_records()) disk_.kept.push_back(std::move(record));
     if (engine_.take_values_changed()) disk_.values = engine_.save_values();
@@ -123,6 +141,7 @@ void Daemon::handle_stop() {
 void Daemon::handle_end(bool is_crash) {
     save_engine();
     if (is_crash) return;
+    messaging_.feed().backlogs().take_all();
     messaging_.queues().flush();
     for (const DiskTask& task : std::exchange(disk_tasks_, {}))
         disk_.jobs.run(task.file, task.work);

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/job_store/backlog_file.h"
 #include "daemon/messaging/messaging.h"
 #include "tests/sim/programs/job_disk.h"
 #include "tests/sim/world/network.h"
@@ -17,13 +18,15 @@ struct Disk {
     File queues;
     File leases;
     JobDisk jobs;
+    // The real database, in memory. It syncs, fails and hangs as that of the jobs does.
+    std::shared_ptr<host::BacklogFile> backlogs = std::make_shared<host::BacklogFile>();
     Bytes values;
     gossip::KeptRecords kept;
 };
 
 // One process of the daemon: the real daemon/messaging on a simulated node's engine. It stands in
 // for Node and Control, and takes turns and saves files as they do.
-class Daemon final : public host::NodePort, private host::QueueDisk {
+class Daemon final : public host::NodePort, private host::QueueDisk, private host::BacklogDisk {
 public:
     using OnAccepted = std::function<void(const gossip::Event& accepted)>;
 
@@ -86,6 +89,16 @@ public:
     bool has_batch(const gossip::Position& position) const override {
         return engine_.has_batch(position);
     }
+    gossip::LeavingBatches take_leaving(bool retains) override {
+        return engine_.take_leaving(retains);
+    }
+    Duration reach_back(Duration since, const gossip::ReplayFilter& filter) const override {
+        return engine_.reach_back(since, filter, now());
+    }
+    std::unique_ptr<const gossip::OpenedBatch> reopen_batch(const crypto::Uid& uid,
+                                                            const Bytes& bytes) const override {
+        return engine_.reopen_batch(uid, bytes, network_.verifier(), now());
+    }
     std::optional<Bytes> export_batch(const crypto::Uid& uid) const override {
         return engine_.export_batch(uid);
     }
@@ -126,6 +139,10 @@ private:
 
     void run(host::QueueFile file, Work work, std::function<void(const Outcome&)> on_done) override;
     void run_first_task();
+    host::BacklogTransaction load() override { return disk_.backlogs->load(); }
+    void run(host::BacklogTransaction& transaction, std::function<void()> on_done) override;
+    void wait() override;
+    void end_backlog_task(std::uint64_t number);
     void arm(Instant at);
     void take_turn();
     void keep_house();
@@ -140,6 +157,8 @@ private:
     host::NodeIdentity identity_;
     config::Config config_;
     std::deque<DiskTask> disk_tasks_;
+    std::function<void()> backlog_task_;
+    std::uint64_t backlog_tasks_ = 0;
     host::Messaging messaging_{*this, clock_, this};
     std::array<Saving, 4> savings_{{{messaging_.feed(), disk_.readers},
                                     {messaging_.groups(), disk_.groups},

@@ -57,6 +57,7 @@ struct MessageHistory {
     // When each host's engine has delivered it, first and last.
     std::map<std::size_t, Period> delivered{};
     bool is_routed = false;
+    bool has_default_lifetime = false;
     // The `epoch` and `seq` that programs see, and the index in its id.
     std::optional<std::array<std::uint64_t, 3>> numbers{};
 

@@ -61,12 +61,14 @@ void Hosts::publish(const Post& post) {
     std::string payload = std::to_string(number);
     payload.resize(std::max(payload.size(), post.size), ' ');
     gossip::PublishOptions options{post.lifetime, std::nullopt, post.connection};
+    if (post.has_default_lifetime) options.lifetime.reset();
     if (post.to || gossip::is_kept(post.lifetime)) options.letter.emplace();
     if (post.to) options.letter->to = {crypto::to_text(network_.node(*post.to).id)};
     gossip::PublishTicket ticket = 0;
     if (daemon->publish(post.topic, bytes_of(payload), options, ticket)) return;
     history_.messages.push_back(
         {post.publisher, post.connection, post.topic, post.to, network_.time(), post.lifetime});
+    history_.messages.back().has_default_lifetime = post.has_default_lifetime;
     daemon->when_accepted(ticket, [this, number](const gossip::Event& accepted) {
         history_.messages[number].is_accepted = true;
         history_.messages[number].is_routed = routed_.contains(accepted.id.uid);

@@ -16,6 +16,7 @@ public:
         std::uint8_t connection = 1;
         std::optional<std::size_t> to{};
         std::size_t size = 0;  // at least
+        bool has_default_lifetime = false;  // `lifetime` is that of its host, and is not given
     };
 
     // When the constructor returns, and so when the first programs can start.
@@ -31,6 +32,8 @@ public:
     crypto::Random& random() { return random_; }
     // Null: it is not running.
     Daemon* daemon(std::size_t host) { return daemons_[host].get(); }
+
+    Disk& disk(std::size_t host) { return disks_[host]; }
 
     // Nothing happens if its daemon is not running, or refuses.
     void publish(const Post& post);

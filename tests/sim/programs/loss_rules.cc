@@ -9,6 +9,8 @@ using gossip::ReplayGap;
 
 // After a restart, a replay waits for the neighbours to bring its messages back. A guess.
 constexpr Duration kRefillTime = 15s;
+// A host removes what has expired once a second, and writes a backlog within another.
+constexpr Duration kWriteTime = 3s;
 
 // When a reader that is connected and reading has had a message at the latest, or Instant::max()
 // if it was not. Nothing excuses the loss of a message that was due.
@@ -88,12 +90,30 @@ bool has_ended_before(const History& history, const ReaderHistory& reader,
                                 history.has_fault(message.published - kRecoveryTime, expected));
 }
 
+// Whether the host has to have kept the message for a durable subscription. It has written it down
+// soon after it expired, unless it crashed first, or stopped while it held the message back.
+bool is_in_backlog(const History& history, const ReaderHistory& reader,
+                   const MessageHistory& message) {
+    const Instant arrived = message.arrival_at(reader.host);
+    if (reader.kind != ReaderHistory::Kind::durable || !message.has_default_lifetime ||
+        message.published <= reader.began || arrived == Instant::max())
+        return false;
+    const HostHistory& host = history.hosts[reader.host];
+    Instant written = arrived + message.lifetime + kWriteTime;
+    for (const Period& pause : host.paused)
+        if (pause.from <= written) written = std::max(written, pause.until + kWriteTime);
+    const bool may_be_held =
+        reader.in_order && history.has_fault(arrived - kOrderWait - kRefillTime, arrived);
+    return !touches(host.crashed, arrived, written) &&
+           !(may_be_held && touches(host.down, arrived, written));
+}
+
 Exemption excuse_loss(const History& history, const ReaderHistory& reader,
                       const MessageHistory& message) {
     const Instant due = due_time(history, reader, message);
     if (history.is_restricted(message) && due >= history.first_restriction)
         return Exemption::restricted;
-    if (due != Instant::max()) return Exemption::none;
+    if (due != Instant::max() || is_in_backlog(history, reader, message)) return Exemption::none;
     if (has_ended_before(history, reader, message)) return Exemption::reader_ended;
     const Exemption gap = fitting_gap(history, reader, message);
     // After a gap, an id no longer says what its reader has had.

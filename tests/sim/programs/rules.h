@@ -29,6 +29,7 @@ struct Findings {
 };
 
 //   lost       Each wanted message arrives, or its reader gets a gap whose reason fits the loss.
+//              No gap excuses what the host of a durable subscription had to keep for it.
 //              Each job is confirmed or reported.
 //   missing    One that a reachable host still has arrives, gap or no gap.
 //   past       So does one from the time that its reader has asked for.

@@ -77,6 +77,7 @@ Story::Plan Story::plan_of(std::uint64_t seed, Routes routes) {
     Plan plan{ethernet(4 + random.below(3), seed), {}};
     plan.options.keepers = {kKeeper};
     plan.options.config.limits.store = kStoreSize;
+    plan.options.config.flood.lifetime = kShortLifetime;
     if (routes == Routes::all) plan.options.config.flood.routed = {"*"};
     if (routes == Routes::random) plan_routes(plan.options);
     // Consecutive seeds begin with different kinds, so that a few of them have all.
@@ -183,6 +184,7 @@ void Story::publish_some(std::size_t publisher) {
         post.to.reset();
         if (is_varied) post.lifetime = any_lifetime();
         if (is_varied && has_addressed_ && post.topic != "debug" && one_in(2)) post.to = any_host();
+        post.has_default_lifetime = post.lifetime == kShortLifetime && post.connection == 1;
         hosts_.publish(post);
     }
 }

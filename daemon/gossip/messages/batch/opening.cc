@@ -36,6 +36,7 @@ bool list_batch_messages(const PortableBatch& portable, OpenedBatch& batch) {
     BatchContent content;
     if (!content.read(portable.header, portable.header.topic, portable.body)) return false;
     Delivery first = first_message_of(portable.uid, portable.header);
+    first.has_default_lifetime = (portable.header.flags & wire::kFlagDefaultLifetime) != 0;
     if (content.letter) first.letter = &(batch.letter = std::move(*content.letter));
     for (const Section& section : content.sections)
         for_each_message(content, first, section,

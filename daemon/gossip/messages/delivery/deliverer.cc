@@ -296,6 +296,7 @@ std::optional<std::span<const Delivery>> Deliverer::replay_batch(const Position&
 std::optional<Bytes> Deliverer::export_batch(const crypto::Uid& uid) const {
     if (const StoredBatch* const batch = store_.find(uid); batch != nullptr && batch->is_whole())
         return to_portable(*batch);
+    if (const StoredBatch* const batch = deliveries_.find_retained(uid)) return to_portable(*batch);
     const KeptStatement* const kept = kept_.shelf().find(uid);
     return kept != nullptr && kept->is_message() ? std::optional(to_portable(*kept)) : std::nullopt;
 }
@@ -306,16 +307,48 @@ std::unique_ptr<const OpenedBatch> Deliverer::open_batch(Bytes bytes,
     if (batch == nullptr) return nullptr;
     for (Delivery& message : batch->messages)
         message.hops = message.publisher == core_.self_id ? 0 : 1;
-    Letter& letter = batch->letter;
-    batch->is_readable = batch->messages.front().letter == nullptr || is_for_us(letter);
-    if (batch->is_readable && letter.is_sealed) {
+    batch->is_readable = (batch->messages.front().letter == nullptr || is_for_us(batch->letter)) &&
+                         address_to_self(*batch);
+    return batch;
+}
+
+bool Deliverer::address_to_self(OpenedBatch& batch) const {
+    Letter& letter = batch.letter;
+    if (letter.is_sealed) {
         Letter opened;
-        batch->is_readable = unseal_in(former_network_of(batch->bytes).value_or(core_.network.id),
-                                       core_, batch->messages.front(), batch->text, opened);
-        if (batch->is_readable) letter = std::move(opened);
-        batch->messages.front().letter = &letter;
+        const bool is_open = unseal_in(former_network_of(batch.bytes).value_or(core_.network.id),
+                                       core_, batch.messages.front(), batch.text, opened);
+        batch.messages.front().letter = &letter;
+        if (!is_open) return false;
+        letter = std::move(opened);
     }
-    if (batch->is_readable && is_beyond_words(&letter)) letter = for_this_host(letter);
+    if (is_beyond_words(&letter)) letter = for_this_host(letter);
+    return true;
+}
+
+// The batch was for this host when it came, so a later change of its tags or roles does not count.
+std::unique_ptr<const OpenedBatch> Deliverer::reopen_batch(const crypto::Uid& uid, Bytes bytes,
+                                                           const crypto::Verifier& verifier,
+                                                           WallTime now) {
+    const KeptStatement* const statement = kept_.shelf().find(uid);
+    const KeptMessage* const kept = kept_.find_delivered(uid);
+    if (statement != nullptr && statement->is_withdrawal()) return std::make_unique<OpenedBatch>();
+    if (kept != nullptr) bytes = to_portable(*statement);
+    auto batch =
+        open_portable(std::move(bytes), core_.network.id, kept == nullptr ? &verifier : nullptr);
+    if (batch == nullptr || !address_to_self(*batch)) return nullptr;
+    const Delivery& first = batch->messages.front();
+    if (kept == nullptr && !first.has_default_lifetime &&
+        first.created.ms + first.lifetime_ms <= now.ms)
+        return nullptr;
+    std::optional<bool> is_allowed;
+    std::erase_if(batch->messages, [&](const Delivery& one) {
+        if (kept != nullptr) return !kept_.is_allowed(*kept);
+        if (!is_allowed.has_value() || one.changes_topic)
+            is_allowed = !keeping_.refusal(one.publisher, one.topic) ||
+                         keeping_.allows_former(one.publisher, one.topic, now);
+        return !*is_allowed;
+    });
     return batch;
 }
 
@@ -358,6 +391,7 @@ Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
     delivery.topic = content_.sections.front().topic;
     delivery.created = {batch.header.created_ms};
     delivery.lifetime_ms = batch.header.lifetime_ms;
+    delivery.has_default_lifetime = batch.has_default_lifetime();
     delivery.letter = content_.letter ? &*content_.letter : nullptr;
     delivery.hops = batch.hops;
     delivery.spared_at = batch.spared_at;

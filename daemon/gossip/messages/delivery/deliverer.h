@@ -60,6 +60,8 @@ public:
     std::optional<Bytes> export_batch(const crypto::Uid& uid) const;
     std::unique_ptr<const OpenedBatch> open_batch(Bytes bytes,
                                                   const crypto::Verifier* verifier) const;
+    std::unique_ptr<const OpenedBatch> reopen_batch(const crypto::Uid& uid, Bytes bytes,
+                                                    const crypto::Verifier& verifier, WallTime now);
     Deliveries& history() { return deliveries_; }
     const Deliveries& history() const { return deliveries_; }
     DeliveredQuestions& questions() { return questions_; }
@@ -96,6 +98,8 @@ public:
 private:
     bool is_displaced(const StoredBatch& batch, Instant now) const;
     void load(const DeliveryLog::Entry& entry, std::uint32_t from, const ReplayFilter& filter);
+    // Returns false if it is sealed, and does not open.
+    bool address_to_self(OpenedBatch& batch) const;
     bool open_replayed();
     Delivery delivery_of(const StoredBatch& batch) const;
     Delivery delivery_of(const KeptMessage& message) const;

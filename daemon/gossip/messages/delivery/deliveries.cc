@@ -111,6 +111,36 @@ Instant last_added_to(const DeliveryLog& log) {
 
 }  // namespace
 
+void Deliveries::watch_store(ChunkStore& store) {
+    arrived_.has_copy = [this](const DeliveryLog::Entry& entry) {
+        return retained_.find(entry.uid) != nullptr;
+    };
+    arrived_.on_placed = [this](const DeliveryLog::Entry& entry) {
+        if (StoredBatch* const batch = arrived_.batch_of(entry))
+            batch->arrived_number = entry.number;
+    };
+    ordered_.on_placed = [this](const DeliveryLog::Entry& entry) {
+        if (StoredBatch* const batch = ordered_.batch_of(entry))
+            batch->ordered_number = entry.number;
+        else
+            retained_.note_ordered(entry.uid, position_at(entry.number));
+    };
+    store.on_leaving = [this](StoredBatch& batch, bool is_expired) {
+        if (!retained_.is_on() || (is_expired && !batch.has_default_lifetime())) return;
+        const DeliveryLog::Entry* const entry = arrived_.at(batch.arrived_number);
+        if (entry == nullptr) return;
+        LeavingBatch leaving{batch.uid,
+                             {},
+                             is_expired,
+                             false,
+                             position_at(entry->number),
+                             position_at(batch.ordered_number)};
+        for (TopicSummary::Item& item : entry->topics.items())
+            leaving.topics.push_back(std::move(item.pattern));
+        retained_.add(batch, std::move(leaving));
+    };
+}
+
 void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stream& stream,
                      bool is_displaced, Instant now) {
     DeliveryLog::Entry entry;
@@ -312,11 +342,12 @@ const DeliveryLog::Entry* Deliveries::next_entry(Cursor& cursor, const ReplayFil
 
 bool Deliveries::is_there(const DeliveryLog::Entry& entry) const {
     return entry.is_kept ? kept_.find_delivered(entry.uid) != nullptr
-                         : arrived_.batch_of(entry) != nullptr;
+                         : arrived_.batch_of(entry) != nullptr || arrived_.has_copy(entry);
 }
 
 const StoredBatch* Deliveries::batch_of(const DeliveryLog::Entry& entry) const {
     if (const StoredBatch* const stored = arrived_.batch_of(entry)) return stored;
+    if (const StoredBatch* const retained = retained_.find(entry.uid)) return retained;
     const auto copy = copies_.find({entry.deadline, entry.uid});
     return copy == copies_.end() ? nullptr : &copy->second;
 }
@@ -356,10 +387,14 @@ std::uint32_t Deliveries::first_unread(const Cursor& cursor, const DeliveryLog::
 }
 
 // Readers get a fetched batch at different places, so it is no place to keep on disk.
-bool Deliveries::follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
+bool Deliveries::is_fetched_late(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
     const LateBatches::Late* const late =
         cursor.in_order_ ? order_.late().find(entry.number) : nullptr;
-    return cursor.gap_ || !cursor.passed_.empty() || (late != nullptr && late->place.is_fetched);
+    return late != nullptr && late->place.is_fetched;
+}
+
+bool Deliveries::follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
+    return cursor.gap_ || !cursor.passed_.empty() || is_fetched_late(cursor, entry);
 }
 
 bool Deliveries::yields(const Cursor& cursor, const DeliveryLog::Entry& entry,
@@ -553,7 +588,9 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
             tick_at_ = tick_at_.value_or(now_ + kTick);
             break;
         }
-        if (has_unread && !is_there(*entry) && !may_read_copy(cursor, *entry)) {
+        const bool is_declined = filter.takes_expired && retained_.is_held_over(entry->uid) &&
+                                 !filter.takes_expired(entry->uid);
+        if (has_unread && (is_declined || (!is_there(*entry) && !may_read_copy(cursor, *entry)))) {
             if (!note_missing(cursor, *entry, filter)) break;
         } else if (has_unread && yields(cursor, *entry, load)) {
             if (cursor.gap_) break;
@@ -563,9 +600,24 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
             return step;
         }
         pass(cursor, *entry);
+        if (cursor.position_.number_ == entry->number + 1 && cursor.passed_.empty() &&
+            !is_fetched_late(cursor, *entry))
+            step.passed = entry->uid;
     }
     step.gap = std::exchange(cursor.gap_, {});
     return step;
+}
+
+Instant Deliveries::complete_since(Instant since, const ReplayFilter& filter) const {
+    const auto& all = arrived_.entries();
+    for (auto entry = all.rbegin(); entry != all.rend() && entry->at >= since; ++entry)
+        if (!is_there(*entry) && !may_come_back(*entry) && may_be_wanted(*entry, 0, filter))
+            since = entry->at;
+    const std::uint64_t forgotten =
+        arrived_.last_lost(arrived_.first_since(since), Instant::min(), filter.may_want);
+    const DeliveryLog::Entry* const next =
+        forgotten == 0 ? nullptr : arrived_.at_or_after(forgotten);
+    return next == nullptr ? since : std::max(since, next->at);
 }
 
 // ---- time ---------------------------------------------------------------------------------------
@@ -598,6 +650,7 @@ void Deliveries::end_look_back_if_due(Instant now) {
 void Deliveries::handle_timeout(Instant now) {
     now_ = now;
     order_.handle_timeout(now);
+    retained_.keep_bound();
     if (look_back_) end_look_back_if_due(now);
     while (!copies_.empty() && copies_.begin()->first.first + PublisherOrder::kPatience <= now)
         copied_bytes_ -= copies_.extract(copies_.begin()).mapped().byte_count;

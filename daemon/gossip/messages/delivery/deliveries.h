@@ -9,6 +9,7 @@
 #include "daemon/gossip/messages/delivery/past_deliveries.h"
 #include "daemon/gossip/messages/delivery/publisher_order.h"
 #include "daemon/gossip/messages/delivery/refetch.h"
+#include "daemon/gossip/messages/delivery/retained_batches.h"
 #include "daemon/gossip/statements/durable/kept.h"
 #include "daemon/gossip/types/replay.h"
 
@@ -41,8 +42,9 @@ public:
           refetch_(core, store, order_.availability()) {
         order_.append_restored = std::bind_front(&Deliveries::append_restored, this);
         ordered_.has_copy = [this](const DeliveryLog::Entry& entry) {
-            return copies_.contains({entry.deadline, entry.uid});
+            return copies_.contains({entry.deadline, entry.uid}) || arrived_.has_copy(entry);
         };
+        watch_store(store);
     }
 
     // Something may have been delivered before, by an earlier process.
@@ -110,6 +112,15 @@ public:
     const DeliveryLog::Entry* entry_at(const Position& position) const;
     const StoredBatch* batch_of(const DeliveryLog::Entry& entry) const;
 
+    // See Engine.
+    LeavingBatches take_leaving(bool retains) { return retained_.take_new(retains); }
+    // Null: it is no LeavingBatch.
+    const StoredBatch* find_retained(const crypto::Uid& uid) const { return retained_.find(uid); }
+    // The time since which no message that the filter may want has left the store. It is not before
+    // `since`.
+    Instant complete_since(Instant since, const ReplayFilter& filter) const;
+    Instant started() const { return started_; }
+
     void handle_timeout(Instant now);
     std::optional<Instant> next_deadline() const {
         return earliest(tick_at_, order_.next_deadline());
@@ -124,6 +135,7 @@ private:
     };
 
     const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
+    void watch_store(ChunkStore& store);
     void resume_after(Cursor& cursor, const DeliveryLog::Entry& entry, std::uint32_t index) const;
     static std::uint32_t first_unread(const Cursor& cursor, const DeliveryLog::Entry& entry);
     bool has_finished(const DeliveryLog::Entry& entry, const ReplayFilter& filter) const;
@@ -133,6 +145,7 @@ private:
                            const ReplayFilter& filter) const;
     bool is_unread_expiring(const Cursor& cursor, const ReplayFilter& filter,
                             bool looks_back = false) const;
+    bool is_fetched_late(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     bool follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     ReplayStep hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     void await(const PastDeliveries& past, const std::vector<DeliveryLog::Entry>& entries);
@@ -158,6 +171,7 @@ private:
     std::uint64_t id_;
     const Kept& kept_;
     Instant started_{};
+    RetainedBatches retained_{core_, store_};
     DeliveryLog arrived_;
     DeliveryLog ordered_;
     PublisherOrder order_;

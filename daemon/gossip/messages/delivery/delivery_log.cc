@@ -12,6 +12,7 @@ void DeliveryLog::add(Entry entry, Instant now) {
     awaited_count_ += entry.is_awaited ? 1 : 0;
     entry.at = entries_.empty() ? now : std::max(now, entries_.back().at);
     entries_.push_back(std::move(entry));
+    if (on_placed) on_placed(entries_.back());
     while (entries_.size() > kRemembered && forget(entries_.front(), now)) entries_.pop_front();
     // One that lives long keeps those behind it from being forgotten above.
     if (entries_.size() <= 2 * (store_.size() + awaited_count_ + kept_count_ + kRemembered)) return;
@@ -39,6 +40,7 @@ void DeliveryLog::find_again(std::uint64_t number, const StoredBatch& batch) {
     found->generation = batch.generation;
     found->is_awaited = false;
     awaited_count_ -= std::min<std::size_t>(awaited_count_, 1);
+    if (on_placed) on_placed(*found);
 }
 
 void DeliveryLog::write_off(std::uint64_t number) {

@@ -63,6 +63,8 @@ public:
 
     // Whether a batch that has left the store can still be read. Its entry is then not forgotten.
     std::function<bool(const Entry&)> has_copy;
+    // Is told of each entry that is added, or whose batch is found again.
+    std::function<void(const Entry&)> on_placed;
 
     void add(Entry entry, Instant now);
     // To be called before the first add(), with `at` ascending. Returns its number.

@@ -710,6 +710,7 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     header.publisher = core_.self_id;
     header.kind = letter.empty() ? wire::Kind::message : wire::Kind::letter;
     if (draft.is_mixed()) header.flags = wire::kFlagMixed;
+    if (draft.has_default_lifetime) header.flags |= wire::kFlagDefaultLifetime;
     header.created_ms = draft.created.wall.ms;
     header.lifetime_ms = draft.lifetime_ms;
     header.chunk_count = static_cast<std::uint16_t>(built.chunks.size());

@@ -20,16 +20,19 @@ bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
 
 PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size_t payload_size,
                                                ByteView headers, std::uint32_t lifetime_ms,
-                                               Bytes letter, std::uint8_t program, Now now) {
+                                               bool has_default_lifetime, Bytes letter,
+                                               std::uint8_t program, Now now) {
     const std::hash<std::string_view> hash;
-    const std::uint64_t key = hash(topic) + 3 * hash(text_of(letter)) + lifetime_ms;
+    const std::uint64_t key = hash(topic) + 3 * hash(text_of(letter)) + lifetime_ms +
+                              (has_default_lifetime ? wire::kLifetimeMsMax : 0);
     if (const auto found = open_.find(key); found != open_.end()) {
         Waiting& waiting = *found->second;
         const Draft& batch = waiting.batch;
         if (((ordered_ | pinned_) >> program & 1) != 0 && waiting.number < last_of_[program])
             close(waiting);  // the message would overtake the one before it
         else if (batch.topic == topic && batch.lifetime_ms == lifetime_ms &&
-                 batch.letter == letter && batch.size() < batch_size_ &&
+                 batch.has_default_lifetime == has_default_lifetime && batch.letter == letter &&
+                 batch.size() < batch_size_ &&
                  waiting.take_room(payload_size + batch.cost_of(headers)))
             return waiting;
         else
@@ -40,6 +43,7 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
                                       room_for(topic),
                                       key,
                                       ++last_number_});
+    fresh.batch.has_default_lifetime = has_default_lifetime;
     if (!fresh.batch.letter.empty()) fresh.take_room(fresh.batch.letter.size());
     // One message that alone is more than that is a batch of its own.
     fresh.is_open = fresh.take_room(payload_size + fresh.batch.cost_of(headers));
@@ -63,13 +67,13 @@ void PublishQueue::make_due(Waiting& waiting) {
 void PublishQueue::push(std::string_view topic, ByteView payload, std::uint32_t lifetime_ms,
                         PublishTicket ticket, Now now, Bytes letter, std::uint8_t program,
                         bool is_alone, ByteView headers, std::optional<std::uint64_t> job_group,
-                        FurtherPayloads* further) {
+                        FurtherPayloads* further, bool has_default_lifetime) {
     const std::size_t size = payload.size() + headers.size();
     INSIST(has_room(size) || has_reserve(size, program));
     if (ordered_ != kAllButDaemon && short_batches_.level(now.monotonic) >= short_batches_max_ / 4)
         ordered_ = kAllButDaemon;
-    Waiting& waiting =
-        batch_for(topic, payload.size(), headers, lifetime_ms, std::move(letter), program, now);
+    Waiting& waiting = batch_for(topic, payload.size(), headers, lifetime_ms, has_default_lifetime,
+                                 std::move(letter), program, now);
     if ((waiting.programs >> program & 1) == 0) ++count_of_[program];
     waiting.programs |= std::uint64_t{1} << program;
     programs_ |= waiting.programs;
@@ -175,6 +179,7 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
         const bool is_held = !place->is_small() || (place->programs & held) != 0;
         if (is_held) passed_over.push_back(place->key);
         if (is_held || other.lifetime_ms != draft.lifetime_ms || other.letter != draft.letter ||
+            other.has_default_lifetime != draft.has_default_lifetime ||
             std::ranges::count(passed_over, place->key) > 0 || group_of(other) != group) {
             --looks;
             held |= place->programs & (ordered_ | pinned_);

@@ -91,7 +91,7 @@ public:
               PublishTicket ticket, Now now, Bytes letter = {}, std::uint8_t program = 0,
               bool is_alone = false, ByteView headers = {},
               std::optional<std::uint64_t> job_group = std::nullopt,
-              FurtherPayloads* further = nullptr);
+              FurtherPayloads* further = nullptr, bool has_default_lifetime = false);
     // The program keeps its order whatever the budget says, until none of its messages waits.
     void pin_order(std::uint8_t program) { pinned_ |= std::uint64_t{1} << program; }
     // The next batch, if it is due; it counts as having left at `now`.
@@ -147,7 +147,8 @@ private:
     };
 
     Waiting& batch_for(std::string_view topic, std::size_t payload_size, ByteView headers,
-                       std::uint32_t lifetime_ms, Bytes letter, std::uint8_t program, Now now);
+                       std::uint32_t lifetime_ms, bool has_default_lifetime, Bytes letter,
+                       std::uint8_t program, Now now);
     void add(Draft& batch, ByteView payload, ByteView headers, PublishTicket ticket);
     void add_further(Waiting& waiting, FurtherPayloads& further);
     using Place = std::list<Waiting>::iterator;

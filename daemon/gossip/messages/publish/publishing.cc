@@ -168,7 +168,7 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
                 options.letter && leaves_alone(*options.letter, queue_), options.headers,
                 options.is_job ? std::optional(options.job_group) : std::nullopt,
-                debt() > kDebtMax ? nullptr : options.further);
+                debt() > kDebtMax ? nullptr : options.further, !options.lifetime);
     return true;
 }
 

@@ -296,7 +296,7 @@ TEST_CASE("a reader that ends with the message before a gap gets the gap next ti
     CHECK(f.read() == Texts{"gap"});
     f.subscribe(R"("name":"jobs")");  // it may have failed before it read that
     CHECK(f.read() == Texts{"gap"});
-    f.now.wall.ms += NamedReader::kGapReadMs;
+    f.now.wall.ms += Backlog::kGapReadTime / 1ms;
     f.subscribe(R"("name":"jobs")");
     CHECK(f.read().empty());
 }
