@@ -221,7 +221,7 @@ constexpr Key kKeys[] = {
      "few."},
     {"api", "subscriber_queue", Kind::size, {64 * kKiB, kGiB}, kFixed,
      [](Config& c) -> Field { return &c.api.subscriber_queue; },
-     "Queue size for each slow subscriber. Excess messages are dropped and counted."},
+     "Queue size for each slow subscriber. Further messages wait in the message store."},
     {"api", "memory", Kind::size, {0, 1024 * kGiB}, kReloadable,
      [](Config& c) -> Field { return &c.api.memory; },
      "Memory for all that waits for local programs, at least 8 MiB. With 0 it is half of what "

@@ -170,12 +170,9 @@ ApiContext ApiHub::context() {
 
 void ApiHub::handle_delivery(gossip::DeliveryRun run) {
     const gossip::Delivery& first = run.front();
-    bool is_message = false;
-    for (std::size_t next = 0; next < run.size();) {
-        lines_.begin_delivery();
-        is_message = messaging_.handle_delivery(run[next++]);
-        if (is_message && next < run.size()) next += messaging_.continue_run(run.subspan(next));
-    }
+    const bool is_message = messaging_.handle_delivery(first);
+    if (!is_message)
+        for (const gossip::Delivery& next : run.subspan(1)) messaging_.handle_delivery(next);
     if (!is_message) return;
     // Messages signed together come together: one look at the clock does for all of them.
     if (first.id.index == 0 || first.id.uid != last_batch_) {
@@ -196,6 +193,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
     }
     if (event.kind == gossip::EventKind::pinged) return pings_.handle_pinged(event);
     messaging_.handle_event(event);
+    lines_.forget();  // a name may have changed
     have_rules_changed_ |=
         event.kind == gossip::EventKind::decided || event.kind == gossip::EventKind::overruled;
     const bool is_sync = event.kind == gossip::EventKind::sync_changed;

@@ -11,20 +11,7 @@ bool is_end_of_member(gossip::EventKind kind) {
 
 bool Messaging::handle_delivery(const gossip::Delivery& delivery) {
     if (groups_.take(delivery) || queues_.take(delivery)) return false;
-    if (delivery.letter != nullptr && questions_.take(delivery)) return false;
-    for (Subscriber* const subscriber : feed_.live().find(delivery.topic))
-        subscriber->deliver(delivery);
-    return true;
-}
-
-std::size_t Messaging::continue_run(gossip::DeliveryRun rest) {
-    const std::vector<Subscriber*>& subscribers = feed_.live().find(rest.front().topic);
-    for (const Subscriber* const subscriber : subscribers) {
-        rest = rest.first(subscriber->room_in_run(rest));
-        if (rest.empty()) return 0;
-    }
-    for (Subscriber* const subscriber : subscribers) subscriber->add_to_run(rest);
-    return rest.size();
+    return delivery.letter == nullptr || !questions_.take(delivery);
 }
 
 void Messaging::handle_event(const gossip::Event& event) {
@@ -33,8 +20,6 @@ void Messaging::handle_event(const gossip::Event& event) {
     if (is_end_of_member(event.kind)) questions_.handle_gone(event.member);
     questions_.handle_event(event);
     names_.handle_event(event);
-    if (event.kind != gossip::EventKind::messages_missed) return;
-    for (Subscriber* const subscriber : feed_.subscribers()) subscriber->tell_loss(event.missed);
 }
 
 void Messaging::remove(const Program& program) {

@@ -24,10 +24,8 @@ public:
     Messaging& operator=(const Messaging&) = delete;
 
     // Returns whether it is a message for subscribers, and no request, reply or update of a group.
+    // Subscribers read it from the store.
     bool handle_delivery(const gossip::Delivery& delivery);
-    // For those that follow such a message in its run: hands over as many as all subscribers take
-    // in one step, and returns their count. The next one goes to handle_delivery().
-    std::size_t continue_run(gossip::DeliveryRun rest);
     void handle_event(const gossip::Event& event);
     // The program has gone. Its Subscriber removes itself.
     void remove(const Program& program);

@@ -95,7 +95,7 @@ void serve_channels(std::string_view input) {
         for (std::size_t at = 0; at < input.size(); at += kPiece) {
             if (conversation.wants_input())
                 conversation.receive(bytes_of(input.substr(at, kPiece)));
-            hub.handle_delivery(host::delivery("t", std::string(400, 'x')));
+            target.store(host::delivery("t", std::string(400, 'x')));
             hub.serve_letters();
             hub.messaging().end_turn();
             conversation.flush();

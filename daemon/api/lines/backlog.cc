@@ -39,12 +39,6 @@ bool ApiBacklog::is_half_free() const {
     return uncredited_ + load() <= limit_ / 2 && (carrier_ == nullptr || carrier_->is_half_free());
 }
 
-bool ApiBacklog::add_message(std::string_view line, ByteView payload) {
-    if (!admit_message(0, line.size() + payload.size())) return false;
-    add_reply(line, payload);
-    return true;
-}
-
 void ApiBacklog::add_reply(std::string_view line, ByteView payload) {
     const std::size_t added = line.size() + payload.size();
     if (added == 0) return;
@@ -66,13 +60,6 @@ void ApiBacklog::take_reply(std::string&& line) {
 }
 
 void ApiBacklog::recount() { charge_.set(own_.capacity() + kSharedEntrySize * shared_.size()); }
-
-bool ApiBacklog::admit_message(std::size_t planned, std::size_t added) {
-    if (has_room(planned, added)) return true;
-    ++missed_messages_;
-    ++missed_total_;
-    return false;
-}
 
 bool ApiBacklog::add_event(std::string_view line) {
     if (has_room(0, line.size())) {
@@ -140,7 +127,7 @@ void ApiBacklog::pass_on() {
 }
 
 void ApiBacklog::add_notices() {
-    // Without memory the next message would be missed too, and each would leave a notice.
+    // Without memory the next event would be missed too, and each would leave a notice.
     if (is_lagging() && is_half_free() && has_memory(0, kAssuredBytes)) end_lag();
     if (unreported_loss_) add_loss(0);
 }
@@ -149,10 +136,9 @@ void ApiBacklog::end_lag() {
     std::string line;
     JsonWriter json(line);
     json.begin_object().key("event").text("lagged");
-    json.key("messages").number(missed_messages_).key("events").number(missed_events_);
+    json.key("messages").number(0).key("events").number(missed_events_);
     json.end_object();
     add_reply(line += '\n');
-    missed_messages_ = 0;
     missed_events_ = 0;
 }
 

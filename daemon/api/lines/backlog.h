@@ -16,8 +16,8 @@ namespace hearsay::host {
 
 // What waits to be written to one connection.
 //
-// 1. Replies always enter. Their number is bounded by not reading requests while they pile up.
-// 2. Messages and events enter while the whole queue stays within its limit, and its user within
+// 1. Replies and messages always enter. Requests and the store are not read while they pile up.
+// 2. Events enter while the whole queue stays within its limit, and its user within
 //    the memory budget. The first that does not makes the reader a lagging one: nothing but replies
 //    enters until half of the limit is free, and then a notice with the counts comes first. So the
 //    notice stands where they miss.
@@ -37,20 +37,16 @@ public:
                         ApiBacklog* carrier = nullptr)
         : limit_(limit), carrier_(carrier), charge_(memory) {}
 
-    // Also for messages that have been admitted.
+    // Also for messages.
     void add_reply(std::string_view line, ByteView payload = {});
     // A long line is taken over instead of copied.
     void take_reply(std::string&& line);
-    // Both: false when it was counted instead.
-    bool add_message(std::string_view line, ByteView payload);
+    // False: it was counted instead.
     bool add_event(std::string_view line);
     // At least so many messages never reached this host.
     void add_loss(std::uint64_t messages);
     // Always enters: for readers of the store, which is read only while there is room.
     void add_gap(gossip::ReplayGap reason, std::uint64_t messages);
-    // For several messages written as one: whether `size` bytes may enter on top of `planned`
-    // ones that were promised a place and not added yet. False: counted as a missed message.
-    bool admit_message(std::size_t planned, std::size_t size);
 
     // Fills `parts` with the first of what waits, and returns how many there are.
     std::size_t pending(std::span<std::string_view> parts) const;
@@ -83,7 +79,7 @@ public:
     bool has_memory(std::size_t planned, std::size_t added) const;
     const MemoryAccount& memory() const { return charge_.account(); }
     // Something was missed and the notice of it does not stand there yet.
-    bool is_lagging() const { return missed_messages_ + missed_events_ > 0; }
+    bool is_lagging() const { return missed_events_ > 0; }
     std::uint64_t limit() const { return limit_; }
 
 private:
@@ -104,7 +100,6 @@ private:
     std::uint64_t consumed_ = 0;
     bool is_behind_ = false;
     MemoryCharge charge_;  // for own_, and the entries of shared_
-    std::uint64_t missed_messages_ = 0;
     std::uint64_t missed_events_ = 0;
     std::uint64_t missed_total_ = 0;
     std::optional<std::uint64_t> unreported_loss_;

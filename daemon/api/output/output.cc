@@ -28,14 +28,19 @@ void Output::wake() {
     if (on_ready) on_ready();
 }
 
-// One message may be for thousands of channels, so together they get more than `queued_max`.
+// The size of the next message is unknown, so it does not count as a small one.
 bool Output::has_room(std::size_t queued_max) const {
-    // The size of the next message is unknown, so it does not count as a small one.
-    if (!backlog_.has_memory(batch_.bytes(), ApiBacklog::kOwnBytesMax)) return false;
-    if (carrier_ == nullptr)
-        return queued() < std::min<std::uint64_t>(queued_max, backlog_.limit() / 2);
-    const ApiBacklog& shared = carrier_->backlog_;
-    return backlog_.is_window_open(batch_.bytes()) && shared.load() < shared.limit() / 2;
+    return has_room_for(ApiBacklog::kOwnBytesMax, queued_max);
+}
+
+// One message may be for thousands of channels, so together they get more than `queued_max`. The
+// rest of the queue is left to events.
+bool Output::has_room_for(std::size_t size, std::size_t queued_max) const {
+    if (!backlog_.has_memory(batch_.bytes(), size)) return false;
+    const ApiBacklog& shared = carrier_ == nullptr ? backlog_ : carrier_->backlog_;
+    const std::uint64_t part = queued_max == SIZE_MAX ? shared.limit() / 8 * 7 : shared.limit() / 2;
+    if (carrier_ == nullptr) return queued() < std::min<std::uint64_t>(queued_max, part);
+    return backlog_.is_window_open(batch_.bytes()) && shared.load() < part;
 }
 
 // Without memory, a program has to read its replies before more of its requests are served.
@@ -144,15 +149,6 @@ void Output::set_batching(bool batches, bool runs) {
     wants_runs_ = runs;
 }
 
-void Output::offer_message(const gossip::Delivery& delivery, const ApiMessage* message) {
-    const std::size_t line_size = message == nullptr ? 0 : message->line.size();
-    if (!wants_batches_ && message != nullptr)
-        backlog_.add_message(message->line, message->payload);
-    else if (backlog_.admit_message(batch_.bytes(), line_size + delivery.payload.size()))
-        add_message(delivery, message);
-    wake();
-}
-
 void Output::add_message(const gossip::Delivery& delivery, const ApiMessage* message) {
     if (message == nullptr) {
         batch_.add_to_run(delivery);
@@ -170,16 +166,14 @@ void Output::add_message(const gossip::Delivery& delivery, const ApiMessage* mes
 }
 
 // Channels share the room of their connection, so each has to be asked after the other has added.
-std::size_t Output::room_in_run(gossip::DeliveryRun rest) const {
-    if (is_channel() || backlog_.is_lagging() || !continues_run(rest.front())) return 0;
+std::size_t Output::add_to_run(gossip::DeliveryRun rest) {
+    if (is_channel() || !continues_run(rest.front())) return 0;
     const auto [count, bytes] = batch_.part_until_full(rest);
-    return backlog_.has_room(batch_.bytes(), bytes) ? count : 0;
-}
-
-void Output::add_to_run(gossip::DeliveryRun rest) {
-    batch_.add_to_run(rest);
+    if (count == 0 || !backlog_.has_room(batch_.bytes(), bytes)) return 0;
+    batch_.add_to_run(rest.first(count));
     batch_charge_.set(batch_.capacity());
     if (batch_.is_full()) flush_batch();
+    return count;
 }
 
 void Output::add_sealed_gap() {

@@ -58,6 +58,8 @@ public:
     std::size_t queued() const { return backlog_.size() + batch_.bytes(); }
     // For more from the store, of which a connection holds at most `queued_max` bytes.
     bool has_room(std::size_t queued_max) const;
+    // Likewise for a payload of that size. With SIZE_MAX it may fill most of its queue.
+    bool has_room_for(std::size_t size, std::size_t queued_max) const;
     // Of a connection, with its channels, if it may hold `more_room` bytes beyond kUnreadMax.
     bool is_full(std::size_t more_room) const;
     // Work that may finish after the connection has gone checks this.
@@ -99,13 +101,10 @@ public:
     bool continues_run(const gossip::Delivery& delivery) const {
         return wants_runs_ && batch_.continues(delivery);
     }
-    // In both, `message` is null if continues_run(). The first drops and counts what finds no room;
-    // the caller of the second has seen to that.
-    void offer_message(const gossip::Delivery& delivery, const ApiMessage* message);
+    // `message` is null if continues_run(). The caller has seen to the room.
     void add_message(const gossip::Delivery& delivery, const ApiMessage* message);
-    // See Program.
-    std::size_t room_in_run(gossip::DeliveryRun rest) const;
-    void add_to_run(gossip::DeliveryRun rest);
+    // Adds those of the messages that continue the open run and fit, and returns their count.
+    std::size_t add_to_run(gossip::DeliveryRun rest);
     // Each stands behind the messages so far.
     void add_sealed_gap();
     void add_loss(std::uint64_t messages);

@@ -41,7 +41,7 @@ std::optional<ApiError> refuse_options(const SubscribeRequest& request, const Gr
                         "the name of a " + noun + " has 1 to 64 letters, digits and . _ - @"};
     if (request.topics.empty() && !group.is_queue)
         return ApiError{"bad_topic", "a topic pattern is needed"};
-    if (request.name || request.keep || request.ordered || request.since_id)
+    if (request.name || request.keep || request.ordered.value_or(false) || request.since_id)
         return bad_request('"' + noun +
                            R"(" does not go with "name", "keep", "ordered" or an id as "since")");
     if (request.began) return bad_request('"' + noun + R"(" does not go with "began")");

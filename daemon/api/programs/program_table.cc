@@ -171,8 +171,7 @@ std::optional<api::Client> ProgramTable::identify(SubscriberConnection& client,
         if (listed.topics.empty() && record != nullptr)
             listed.topics = {program.reading().first_pattern};
         listed.durable = program.reading().durable;
-        listed.done = program.reading().messages -
-                      std::min(program.reading().messages, program.reading().lagged);
+        listed.done = program.reading().messages;
     } else if (kind == ClientKind::responder) {
         listed.topics = messaging_.questions().answering().patterns_of(program);
         if (listed.topics.empty() && has_trouble) listed.topics = {record->subject()};

@@ -36,7 +36,9 @@ void end_answer(std::string& line, const HostAnswer& answer) {
 }  // namespace
 
 const ApiMessage& MessageLines::written(const gossip::Delivery& delivery) {
-    if (std::exchange(is_written_, true)) return message_;
+    const std::tuple key(delivery.id, delivery.hops, delivery.may_repeat, delivery.is_out_of_order);
+    message_.payload = delivery.payload;  // each reading of the store has a copy of its own
+    if (std::exchange(written_, key) == key) return message_;
     if (delivery.letter != nullptr && delivery.letter->is_sealed &&
         delivery.topic == api::kRunTopic)
         sealed_.note(delivery.id);
@@ -61,15 +63,15 @@ ProgramAccount SocketProgram::account() const {
             }};
 }
 
-void SocketProgram::offer_message(const gossip::Delivery& delivery) {
-    count_message();
-    output_.offer_message(delivery,
-                          output_.continues_run(delivery) ? nullptr : &lines_.written(delivery));
+std::size_t SocketProgram::add_messages(gossip::DeliveryRun run) {
+    add_message(run.front());
+    const std::size_t more = run.size() == 1 ? 0 : output_.add_to_run(run.subspan(1));
+    reading_.messages += more;
+    return 1 + more;
 }
 
 void SocketProgram::add_message(const gossip::Delivery& delivery) {
     count_message();
-    lines_.begin_delivery();
     output_.add_message(delivery,
                         output_.continues_run(delivery) ? nullptr : &lines_.written(delivery));
 }
@@ -80,7 +82,6 @@ void SocketProgram::add_job(const gossip::Delivery& delivery, const GroupName& g
     if (is_same_attempt && output_.continues_run(delivery)) {
         output_.add_message(delivery, nullptr);
     } else {
-        lines_.begin_delivery();
         job_ = lines_.written(delivery);
         // A group's name needs no escapes.
         const std::string keys = std::string(",\"") + group.noun() + R"(":")" + group.name +

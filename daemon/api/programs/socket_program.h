@@ -16,9 +16,9 @@ class MessageLines {
 public:
     MessageLines(MemberNames& names, SealedOrders& sealed) : names_(names), sealed_(sealed) {}
 
-    // The result is reused until begin_delivery().
+    // The result is reused for the same message, until forget().
     const ApiMessage& written(const gossip::Delivery& delivery);
-    void begin_delivery() { is_written_ = false; }
+    void forget() { written_.reset(); }
     // An empty string for any other line, likewise reused.
     std::string& begin_line() { return line_.erase(); }
 
@@ -26,7 +26,8 @@ private:
     MemberNames& names_;
     SealedOrders& sealed_;
     ApiMessage message_;  // reused
-    bool is_written_ = false;
+    std::optional<std::tuple<gossip::MessageId, std::uint8_t, bool, bool>>
+        written_;  // and its flags
     std::string line_;
 };
 
@@ -37,7 +38,7 @@ public:
     struct Reading {
         std::string first_pattern;  // empty: it has never subscribed
         std::string durable;
-        std::uint64_t messages = 0;  // that were offered, so with those that it has lagged
+        std::uint64_t messages = 0;
         // The table sets it, and a message that finds nothing waiting clears it.
         std::optional<Instant> behind_since;
         // The losses that its record has.
@@ -68,17 +69,13 @@ public:
     bool has_unread() const override { return output_.has_unread(); }
     std::size_t queued() const override { return output_.queued(); }
     bool has_room() const override { return output_.has_room(kQueuedMax); }
+    bool has_room_for(std::size_t size, bool long_queue) const override {
+        return output_.has_room_for(size, long_queue ? SIZE_MAX : kQueuedMax);
+    }
     bool is_lagging() const override { return output_.backlog().is_lagging(); }
     void wake() override { output_.wake(); }
 
-    void offer_message(const gossip::Delivery& delivery) override;
-    std::size_t room_in_run(gossip::DeliveryRun rest) const override {
-        return output_.room_in_run(rest);
-    }
-    void add_to_run(gossip::DeliveryRun rest) override {
-        reading_.messages += rest.size();
-        output_.add_to_run(rest);
-    }
+    std::size_t add_messages(gossip::DeliveryRun run) override;
     void add_message(const gossip::Delivery& delivery) override;
     void add_job(const gossip::Delivery& delivery, const GroupName& group,
                  std::uint32_t attempt) override;

@@ -46,7 +46,13 @@ void SubscriberConnection::subscribe(const SubscribeRequest& request) {
             request,
             {"bad_request",
              R"("began" is an uptime in seconds, and needs an id as "since" and no "name")"});
-    FollowOptions options{{after, request.since, request.ordered}, request.name, request.keep};
+    if (is_subscribed() && request.ordered.has_value() &&
+        request.ordered != follower().is_ordered())
+        return output().reply_error(
+            request,
+            {"bad_request", R"("ordered" belongs to the first subscribe of a connection)"});
+    FollowOptions options{
+        {after, request.since, request.ordered.value_or(true)}, request.name, request.keep};
     if (request.began) options.began = Instant(*request.began);  // both count from the boot
     if (const auto error = subscriber_.subscribe(request.topics, options))
         return output().reply_error(request, *error);

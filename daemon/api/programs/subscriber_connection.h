@@ -10,7 +10,7 @@ struct SubscribeRequest : TypedRequest {
     Texts topics = given_topics.value_or(Texts());
     bool batch = flag("batch");
     bool runs = flag("runs");
-    bool ordered = flag("ordered");
+    Choice ordered = choice("ordered");
     Time since = time("since");
     Text since_id = text("since");
     Time began = time("began");

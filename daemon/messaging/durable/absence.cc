@@ -1,7 +1,6 @@
 #include "daemon/messaging/durable/absence.h"
 
 #include "api/clients.h"
-#include "api/names.h"
 #include "daemon/messaging/durable/follower.h"
 
 namespace hearsay::host {
@@ -25,7 +24,7 @@ gossip::Cursor place_of_absent(const NamedReader& reader, const Feed& feed) {
 
 gossip::ReplayFilter filter_of_absent(const NamedReader& reader) {
     const auto reads = [&reader](std::string_view text, auto test) {
-        return !text.starts_with(api::kGroupPrefix) &&
+        return !is_of_workers(text) &&
                std::ranges::any_of(reader.patterns,
                                    [&](const std::string& own) { return test(own, text); });
     };
@@ -74,7 +73,6 @@ class AbsentProgram final : public Program {
     bool has_room() const override { return false; }
     bool is_lagging() const override { return false; }
     void wake() override {}
-    void offer_message(const gossip::Delivery&) override {}
     void add_message(const gossip::Delivery&) override {}
     void add_job(const gossip::Delivery&, const GroupName&, std::uint32_t) override {}
     void add_gap(gossip::ReplayGap, std::uint64_t) override {}
@@ -117,7 +115,7 @@ void spill_for_absent(Feed& feed, NamedReader& reader, bool takes_all) {
     const FollowOptions options{{.in_order = reader.saved().in_order}, ""};
     AbsentProgram program;
     TopicPatterns topics;
-    Follower follower(feed, program, topics, 0, false);
+    Follower follower(feed, program, topics, 0);
     reader.begin_spill(feed.node(), feed.now());  // resuming would forget what may be confirmed yet
     follower.stand_in(reader, options);
     for (const std::string& pattern : reader.patterns) {

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "api/names.h"
 #include "daemon/messaging/durable/absence.h"
 #include "daemon/messaging/durable/follower.h"
 
@@ -11,9 +10,9 @@ namespace {
 
 bool may_read(const NamedReader& reader, const gossip::LeavingBatch& batch) {
     return std::ranges::any_of(batch.topics, [&](const std::string& topic) {
-        return !topic.starts_with(api::kGroupPrefix) &&
-               std::ranges::any_of(reader.patterns,
-                                   [&](const auto& own) { return globs_overlap(own, topic); });
+        return !is_of_workers(topic) && std::ranges::any_of(reader.patterns, [&](const auto& own) {
+            return globs_overlap(own, topic);
+        });
     });
 }
 

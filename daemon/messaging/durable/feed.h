@@ -34,9 +34,7 @@ public:
     // Each adds and removes itself.
     std::list<Subscriber*>& subscribers() { return subscribers_; }
     std::uint64_t take_number() { return ++numbers_; }
-    // Those that are handed messages as they are delivered.
-    TopicIndex<Subscriber>& live() { return live_; }
-    // By number, those that have a cursor of their own and are looked after in each turn.
+    // By number, those that are looked after in each turn.
     std::map<std::uint64_t, Subscriber*>& polled() { return polled_; }
     Tail& tail(bool in_order) { return in_order ? ordered_tail_ : tail_; }
 
@@ -48,7 +46,7 @@ public:
     // Patterns that match all that subscribers and the places of named readers want.
     std::set<std::string> collect_patterns();
 
-    // Connections that read from the store share what one turn may take.
+    // Readers that replay share what one turn may take.
     void add_follower() { ++follower_count_; }
     void remove_follower() { --follower_count_; }
     std::size_t follower_count() const { return follower_count_; }
@@ -71,7 +69,6 @@ private:
     NamedReaders readers_;
     Backlogs backlogs_{*this};
     std::list<Subscriber*> subscribers_;
-    TopicIndex<Subscriber> live_;
     std::map<std::uint64_t, Subscriber*> polled_;
     Tail tail_{node_, false};
     Tail ordered_tail_{node_, true};

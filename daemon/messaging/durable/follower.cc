@@ -148,13 +148,12 @@ private:
 std::optional<ApiError> Follower::begin(const std::vector<std::string>& patterns,
                                         const FollowOptions& options) {
     const gossip::ReplayStart& start = options.start;
-    if (!start.since && !start.after && !start.in_order && !options.name) return std::nullopt;
+    if (is_on() && !start.since && !start.after && !options.name) return std::nullopt;
     ApiError problem{"bad_request", ""};
     if (start.since && *start.since < Duration::zero())
         problem.message = "\"since\" must not be negative";
-    if (!topics_.empty())
-        problem.message =
-            "\"since\", \"ordered\" and \"name\" belong to the first subscribe of a connection";
+    if (is_on())
+        problem.message = R"("since" and "name" belong to the first subscribe of a connection)";
     if (problem.message.empty() && options.name)
         named_ = feed_.readers().enter(program_.user(), *options.name, feed_.now().wall, problem,
                                        program_.may(ApiRight::crowd, ""));
@@ -189,10 +188,15 @@ void Follower::open(const FollowOptions& options) {
     filter_ = make_filter();
     if (start.in_order)
         order_.emplace(start.after || is_resumed_ ? cursor_->position() : gossip::Position());
-    if (shares_tail_ && named_ == nullptr)
-        tail_ = &feed_.tail(start.in_order);
-    else
-        feed_.add_follower();
+    if (named_ == nullptr) tail_ = &feed_.tail(start.in_order);
+    reads_only_new_ = !start.since && !start.after && named_ == nullptr;
+    refused_size_ = 0;
+    set_sharing_turns(!reads_only_new_);
+}
+
+void Follower::set_sharing_turns(bool shares) {
+    if (std::exchange(shares_turns_, shares) == shares) return;
+    shares ? feed_.add_follower() : feed_.remove_follower();
 }
 
 Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& options) const {
@@ -291,11 +295,10 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
 gossip::ReplayFilter Follower::make_filter() {
     gossip::ReplayFilter filter;
     filter.wants_topic = [this](std::string_view topic) {
-        return topics_.match(topic) && !topic.starts_with(api::kGroupPrefix) &&
-               program_.may(ApiRight::read, topic);
+        return topics_.match(topic) && !is_of_workers(topic) && program_.may(ApiRight::read, topic);
     };
     filter.may_want = [this](std::string_view pattern) {
-        return !pattern.starts_with(api::kGroupPrefix) && topics_.overlap(pattern) &&
+        return !is_of_workers(pattern) && topics_.overlap(pattern) &&
                (pattern.ends_with('*') || program_.may(ApiRight::read, pattern));
     };
     filter.wants_message = [this](const gossip::Delivery& message) {
@@ -330,10 +333,8 @@ void Follower::stop() {
     cursor_.reset();
     order_.reset();
     end_when_fetched_.reset();
-    if (tail_ != nullptr)
-        std::exchange(tail_, nullptr)->readers().erase(number_);
-    else
-        feed_.remove_follower();
+    if (tail_ != nullptr) std::exchange(tail_, nullptr)->readers().erase(number_);
+    set_sharing_turns(false);
 }
 
 std::optional<ApiError> Follower::confirm(const std::optional<gossip::MessageId>& message,
@@ -361,9 +362,9 @@ std::optional<ApiError> Follower::confirm(const std::optional<gossip::MessageId>
 
 // A notice that this reader has missed events comes first.
 bool Follower::has_room_to_follow() const {
-    const bool may_send =
-        named_ == nullptr || (!is_unsaved_ && !is_named_over_ && !named_->is_full());
-    return may_send && !program_.is_lagging() && program_.has_room();
+    if (program_.is_lagging()) return false;
+    if (named_ == nullptr) return program_.has_room_for(refused_size_, reads_only_new_);
+    return !is_unsaved_ && !is_named_over_ && !named_->is_full() && program_.has_room();
 }
 
 bool Follower::is_replaying() {
@@ -385,21 +386,29 @@ bool Follower::can_read_backlog() const {
     return named_->backlog.can_send() && feed_.node().begin_replay({}).position();
 }
 
+// Only readers that replay share a turn. With a share, many that have fallen behind in a burst
+// would get less than each turn brings, and never catch up.
 void Follower::follow() {
     if (!cursor_) return;
-    const std::size_t count = feed_.follower_count();
+    const std::size_t count = shares_turns_ ? feed_.follower_count() : 1;
     read(1 + kLooksPerTurn / count, program_.queued() + kBytesPerTurn / count);
+    join_tail();
 }
 
 void Follower::follow(std::size_t looks) {
     if (tail_ == nullptr) return follow();
     if (!cursor_) return;
     read(looks, Program::kQueuedMax);
-    if (feed_.node().state_of(*cursor_) != gossip::ReplayState::end ||
+    join_tail();
+}
+
+void Follower::join_tail() {
+    if (tail_ == nullptr || feed_.node().state_of(*cursor_) != gossip::ReplayState::end ||
         !tail_->admits(cursor_->position()))
         return;
     reach_ = cursor_->reach;
     cursor_.reset();
+    set_sharing_turns(false);
     note_patterns_changed();
 }
 
@@ -412,8 +421,15 @@ void Follower::read(std::size_t looks, std::size_t queued_max) {
         if (step.gap && named_ != nullptr) named_->note_gap(step.gap, feed_.now().wall);
         if (step.gap) tell_gap(step.gap);
         if (skips(step, hosts)) continue;
-        for (const gossip::Delivery& delivery : step.messages)
-            if (!send(delivery, step)) return cursor_->put_back(step.position_of(delivery));
+        for (auto rest = step.messages; !rest.empty();) {
+            const auto run = gossip::DeliveryRun::first_of(rest);
+            for (std::size_t next = 0; next < run.size();) {
+                const std::size_t count = send(run.subspan(next), step, next == 0);
+                if (count == 0) return cursor_->put_back(step.position_of(run[next]));
+                next += count;
+            }
+            rest = rest.subspan(run.size());
+        }
     }
 }
 
@@ -491,26 +507,30 @@ bool Follower::is_out_of_order(const gossip::Delivery& delivery, const gossip::R
     return order_->note_sent(delivery, step) || may_have_had_later;
 }
 
-bool Follower::send(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
-    if (!has_room_to_follow()) return false;
-    if (program_.admits(delivery)) {
-        if (named_ != nullptr) named_->note_sent(delivery, step);
-        if (is_out_of_order(delivery, step)) {
-            gossip::Delivery flagged = delivery;
-            flagged.is_out_of_order = true;
-            if (named_ != nullptr) named_->note_flagged();
-            program_.add_message(flagged);
-        } else {
-            program_.add_message(delivery);
-        }
+std::size_t Follower::send(gossip::DeliveryRun rest, const gossip::ReplayStep& step, bool begins) {
+    const gossip::Delivery& first = rest.front();
+    refused_size_ = first.payload.size();
+    if (!has_room_to_follow()) return 0;
+    refused_size_ = 0;
+    if (begins && !program_.admits(first)) return rest.size();
+    if (begins || named_ != nullptr) is_run_flagged_ = is_out_of_order(first, step);
+    if (named_ != nullptr) named_->note_sent(first, step);
+    std::size_t count = 1;
+    if (is_run_flagged_) {
+        gossip::Delivery flagged = first;
+        flagged.is_out_of_order = true;
+        if (named_ != nullptr) named_->note_flagged();
+        program_.add_message(flagged);
+    } else {
+        count = program_.add_messages(named_ == nullptr ? rest : first);
     }
     if (tail_ != nullptr) program_.wake();
-    return true;
+    return count;
 }
 
-bool Follower::take_from_tail(const gossip::Delivery& delivery, const gossip::ReplayStep& step) {
-    return !filter_.wants_topic(delivery.topic) || !filter_.wants_message(delivery) ||
-           precedes_start(step) || send(delivery, step);
+bool Follower::wants(const gossip::Delivery& delivery, const gossip::ReplayStep& step) const {
+    return filter_.wants_topic(delivery.topic) && filter_.wants_message(delivery) &&
+           !precedes_start(step);
 }
 
 void Follower::fall_behind(const gossip::Cursor& cursor) {

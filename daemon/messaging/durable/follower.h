@@ -11,7 +11,12 @@ namespace hearsay::host {
 
 class ResumedPlace;
 
-// What a subscriber asks for beyond its topics. With any of it, it reads from the store.
+// Whether the topic is that of the updates of a group or a queue, which no subscriber gets.
+inline bool is_of_workers(std::string_view topic) {
+    return topic.starts_with(api::kGroupPrefix) || topic.starts_with(api::kQueuePrefix);
+}
+
+// What a subscriber asks for beyond its topics.
 struct FollowOptions {
     gossip::ReplayStart start{};
     std::optional<std::string> name{};
@@ -20,27 +25,21 @@ struct FollowOptions {
     std::optional<Instant> began{};
 };
 
-// A subscriber that asked for what came before, or for order, reads messages from the node's chunk
-// store, at its own pace and for good: so there is no seam between old and new, and the store is
-// its queue.
+// Reads a subscriber's messages from the node's chunk store, at its own pace: so there is no seam
+// between old and new, and the store is its queue.
 //
-// One that shares the Tail and has no name gets the same messages and gaps, but has a cursor of its
-// own only while it is behind: at first, when it has had no room, and after a gap.
+// One without a name shares the Tail, and has a cursor of its own only while it is behind: at
+// first, when it has had no room, and after a gap.
 class Follower {
 public:
     // `topics` are those of the subscriber, and outlive this. `number` is for TopicIndex.
-    Follower(Feed& feed, Program& program, const TopicPatterns& topics, std::uint64_t number,
-             bool shares_tail)
-        : feed_(feed),
-          program_(program),
-          topics_(topics),
-          number_(number),
-          shares_tail_(shares_tail) {}
+    Follower(Feed& feed, Program& program, const TopicPatterns& topics, std::uint64_t number)
+        : feed_(feed), program_(program), topics_(topics), number_(number) {}
     ~Follower() { stop(); }
     Follower(const Follower&) = delete;
     Follower& operator=(const Follower&) = delete;
 
-    // If the request asks for it, and before its topics are added.
+    // To be called for each request, before its topics are added. The first decides the order.
     std::optional<ApiError> begin(const std::vector<std::string>& patterns,
                                   const FollowOptions& options);
     // Instead of that, to fill the backlog of a name that no program reads.
@@ -61,9 +60,10 @@ public:
     void note_patterns_changed();
     void stop();
     bool is_on() const { return cursor_ || tail_ != nullptr; }
-    // Whether each turn has to look for more. One of the Tail is left alone while it has no room:
-    // its program calls follow() when there is some.
-    bool needs_polling() const { return cursor_ && (tail_ == nullptr || program_.has_room()); }
+    bool is_ordered() const { return order_.has_value(); }
+    // Whether each turn has to look for more for a channel. One of the Tail is left alone while it
+    // has no room: its program calls follow() when there is some.
+    bool needs_polling() const { return cursor_ && (tail_ == nullptr || has_room_to_follow()); }
     // With a `name` also for a reader whose connection has ended. Unless it returns an error,
     // `on_saved` follows. `message` is nullopt if the program has given no valid id.
     std::optional<ApiError> confirm(const std::optional<gossip::MessageId>& message,
@@ -78,15 +78,18 @@ public:
     bool waits_for_reader() const { return is_on() && !has_room_to_follow(); }
     // Whether there is more to read and room for it.
     bool can_follow() const;
-    // Reads on, as far as there is room and one turn may take. Not for one that shares the Tail.
+    // Reads on, as far as there is room and one turn may take. It joins the Tail if it gets there.
     void follow();
-    // For a channel, with its share of a turn's looks. It joins the Tail if it gets there.
+    // Likewise for a channel, with its share of a turn's looks.
     void follow(std::size_t looks);
     // Of a name: moves all that is not confirmed into its backlog, up to the last batch that is
     // leaving the store, or to the end if it `takes_all`.
     void spill(bool takes_all);
-    // These two are for the Tail. False: there is no room.
-    bool take_from_tail(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
+    // These three are for the Tail.
+    bool wants(const gossip::Delivery& delivery, const gossip::ReplayStep& step) const;
+    // Returns how many of the messages it is through with; 0: there is no room. Rights and order
+    // are checked where a run `begins`, and hold for its rest.
+    std::size_t send(gossip::DeliveryRun rest, const gossip::ReplayStep& step, bool begins);
     void fall_behind(const gossip::Cursor& cursor);
     // Who reads under a name gets the rest from the next daemon: this one hears no confirmation.
     void end_named() { is_named_over_ = true; }
@@ -109,15 +112,14 @@ private:
     gossip::ReplayFilter make_filter();
     void read(std::size_t looks, std::size_t queued_max);
     bool precedes_start(const gossip::ReplayStep& step) const;
-    // False: there is no room.
-    bool send(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
+    void join_tail();
+    void set_sharing_turns(bool shares);
     void tell_gap(const gossip::Gap& gap);
 
     Feed& feed_;
     Program& program_;
     const TopicPatterns& topics_;
     std::uint64_t number_;
-    bool shares_tail_;
     Tail* tail_ = nullptr;  // while it is on, and shares that
     std::optional<gossip::Cursor> cursor_;
     gossip::Cursor::Reach reach_;  // of its own cursor, while it has none
@@ -129,6 +131,10 @@ private:
     std::optional<gossip::ReplayStart> end_when_fetched_;  // while replay_end_ is not known yet
     NamedReader* named_ = nullptr;                         // of one that reads under a name
     std::uint64_t missed_ = 0;
+    std::size_t refused_size_ = 0;  // of the next message, if it has found no room
+    bool reads_only_new_ = false;
+    bool shares_turns_ = false;  // it counts in Feed::follower_count()
+    bool is_run_flagged_ = false;
     bool is_unsaved_ = false;
     bool is_resumed_ = false;  // under a name that was known
     bool is_named_over_ = false;

@@ -2,12 +2,13 @@
 
 namespace hearsay::host {
 
-Subscriber::Subscriber(Feed& feed, Program& program, bool shares_tail)
+Subscriber::Subscriber(Feed& feed, Program& program, bool is_channel)
     : feed_(feed),
       program_(program),
       number_(feed.take_number()),
       place_(feed.subscribers().insert(feed.subscribers().end(), this)),
-      follower_(feed, program, topics_, number_, shares_tail) {}
+      follower_(feed, program, topics_, number_),
+      is_channel_(is_channel) {}
 
 Subscriber::~Subscriber() {
     stop();
@@ -38,16 +39,13 @@ void Subscriber::unsubscribe(const std::optional<std::vector<std::string>>& patt
 }
 
 void Subscriber::note_patterns_changed() {
-    offered_.reset();
     follower_.note_patterns_changed();
-    const std::vector<std::string> patterns = topics_.texts();
-    if (!follower_.is_on()) feed_.live().set(number_, *this, patterns);
-    feed_.note_patterns(patterns);
+    feed_.note_patterns(topics_.texts());
     update_polling();
 }
 
 void Subscriber::update_polling() {
-    if (follower_.needs_polling())
+    if (is_channel_ ? follower_.needs_polling() : follower_.is_on())
         feed_.polled().emplace(number_, this);
     else
         feed_.polled().erase(number_);
@@ -60,35 +58,6 @@ void Subscriber::follow(std::size_t looks) {
 
 void Subscriber::stop() {
     if (!topics_.empty()) unsubscribe(std::nullopt);
-}
-
-bool Subscriber::continues(const gossip::Delivery& delivery) const {
-    return offered_ && !delivery.changes_topic && delivery.id.index == offered_->index + 1 &&
-           delivery.id.uid == offered_->uid;
-}
-
-void Subscriber::deliver(const gossip::Delivery& delivery) {
-    if (!continues(delivery) &&
-        !(topics_.match(delivery.topic, delivery.spared_at) && program_.admits(delivery)))
-        return;
-    offered_ = delivery.id;
-    program_.offer_message(delivery);
-}
-
-std::size_t Subscriber::room_in_run(gossip::DeliveryRun rest) const {
-    return continues(rest.front()) ? program_.room_in_run(rest) : 0;
-}
-
-void Subscriber::add_to_run(gossip::DeliveryRun rest) {
-    offered_ = rest.back().id;
-    program_.add_to_run(rest);
-}
-
-void Subscriber::tell_loss(const gossip::MissedBatches& missed) {
-    // A reader of the store finds the gap there.
-    const auto is_read = [&](const std::string& pattern) { return topics_.overlap(pattern); };
-    if (!follower_.is_on() && !missed.asked_at && std::ranges::any_of(missed.topics, is_read))
-        program_.add_loss(missed.messages);
 }
 
 }  // namespace hearsay::host

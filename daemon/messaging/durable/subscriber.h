@@ -4,12 +4,11 @@
 
 namespace hearsay::host {
 
-// The subscriptions of one program. Messages are handed to it as they are delivered, unless its
-// Follower reads them from the store.
+// The subscriptions of one program. Its Follower reads the messages from the store.
 class Subscriber {
 public:
-    // `shares_tail`: see Follower.
-    Subscriber(Feed& feed, Program& program, bool shares_tail = false);
+    // A connection is looked after in each turn. Channels are too many for that.
+    Subscriber(Feed& feed, Program& program, bool is_channel = false);
     ~Subscriber();
     Subscriber(const Subscriber&) = delete;
     Subscriber& operator=(const Subscriber&) = delete;
@@ -20,14 +19,6 @@ public:
     void unsubscribe(const std::optional<std::vector<std::string>>& patterns);
     // Ends all of them. A name keeps its patterns.
     void stop();
-
-    // Precondition: it is among Feed::live().
-    void deliver(const gossip::Delivery& delivery);
-    // See Program.
-    std::size_t room_in_run(gossip::DeliveryRun rest) const;
-    void add_to_run(gossip::DeliveryRun rest);
-    // Messages never reached this host. It is told if it reads topics that they may have had.
-    void tell_loss(const gossip::MissedBatches& missed);
 
     // These four are as in Follower.
     bool is_replaying() { return follower_.is_replaying(); }
@@ -41,7 +32,6 @@ public:
     Program& program() { return program_; }
 
 private:
-    bool continues(const gossip::Delivery& delivery) const;
     void note_patterns_changed();
     void update_polling();
 
@@ -51,8 +41,7 @@ private:
     std::list<Subscriber*>::iterator place_;  // in Feed::subscribers()
     TopicPatterns topics_;
     Follower follower_;
-    // The message that was last offered. The next of its batch and topic needs no check.
-    std::optional<gossip::MessageId> offered_;
+    bool is_channel_;
 };
 
 }  // namespace hearsay::host

@@ -17,13 +17,31 @@ void Tail::read() {
         // Whether it is a gap for a reader depends on its topics, so each looks for itself.
         if (step.gap)
             for (Follower* const reader : readers_.all()) reader->fall_behind(before);
-        for (const gossip::Delivery& delivery : step.messages)
-            for (Follower* const reader : readers_.find(delivery.topic)) {
-                if (reader->take_from_tail(delivery, step)) continue;
+        for (auto rest = step.messages; !rest.empty();) {
+            const auto run = gossip::DeliveryRun::first_of(rest);
+            hand_out(run, step);
+            rest = rest.subspan(run.size());
+        }
+    }
+}
+
+// All readers get a message before any gets the next, so that its line is written once for all.
+void Tail::hand_out(gossip::DeliveryRun run, const gossip::ReplayStep& step) {
+    takers_.clear();
+    for (Follower* const reader : readers_.find(run.front().topic))
+        if (reader->wants(run.front(), step)) takers_.emplace_back(reader, 0);
+    for (std::size_t lowest = 0; lowest < run.size();) {
+        const std::size_t index = std::exchange(lowest, run.size());
+        for (auto& [reader, next] : takers_) {
+            if (next == index) next += reader->send(run.subspan(index), step, index == 0);
+            if (next == index) {
                 gossip::Cursor unread = cursor_;
-                unread.put_back(step.position_of(delivery));
+                unread.put_back(step.position_of(run[index]));
                 reader->fall_behind(unread);
+                next = run.size();
             }
+            lowest = std::min(lowest, next);
+        }
     }
 }
 

@@ -21,10 +21,13 @@ public:
     TopicIndex<Follower>& readers() { return readers_; }
 
 private:
+    void hand_out(gossip::DeliveryRun run, const gossip::ReplayStep& step);
+
     NodePort& node_;
     bool in_order_;
     gossip::Cursor cursor_;  // valid while there are readers
     TopicIndex<Follower> readers_;
+    std::vector<std::pair<Follower*, std::size_t>> takers_;  // reused: each with its next message
 };
 
 }  // namespace hearsay::host

@@ -129,19 +129,23 @@ public:
     // Bytes that it has yet to read.
     virtual std::size_t queued() const = 0;
     virtual bool has_room() const = 0;
-    // It has lost messages or events for lack of room, and has not been told yet.
+    // For a subscriber without a name, whose next message has about that size. One that reads only
+    // new messages gets a `long_queue`, so that it can pause for longer than they live.
+    virtual bool has_room_for(std::size_t /*size*/, bool /*long_queue*/) const {
+        return has_room();
+    }
+    // It has lost events for lack of room, and has not been told yet.
     virtual bool is_lagging() const = 0;
     // There is more for it to read from the store.
     virtual void wake() = 0;
 
-    // A message that is just being delivered. It is dropped and counted if there is no room.
-    virtual void offer_message(const gossip::Delivery& delivery) = 0;
-    // How many of those that follow it in its run can be added in one step, with the same result as
-    // offering each. No more may be given to add_to_run().
-    virtual std::size_t room_in_run(gossip::DeliveryRun /*rest*/) const { return 0; }
-    virtual void add_to_run(gossip::DeliveryRun /*rest*/) {}
     // A message or a job from the store. The caller has seen to the room.
     virtual void add_message(const gossip::Delivery& delivery) = 0;
+    // Adds the first, and as many of the others as fit into one step. Returns their count.
+    virtual std::size_t add_messages(gossip::DeliveryRun run) {
+        add_message(run.front());
+        return 1;
+    }
     virtual void add_job(const gossip::Delivery& delivery, const GroupName& group,
                          std::uint32_t attempt) = 0;
     // Each stands behind the messages so far. Losses are added up while there is no room.

@@ -88,11 +88,12 @@ void deliver(benchmark::State& state, std::string_view subscribe) {
     Bench bench(subscribe);
     const std::string payload(kSize, 'x');
     gossip::Delivery message = delivery("bench", payload);
+    Program& program = bench.conversation.subscriber().program();
     for (auto _ : state) {
         ++message.seq;
         for (std::uint32_t i = 0; i < kMessages; ++i) {
             message.id.index = i;
-            bench.hub.handle_delivery(message);
+            program.add_message(message);
         }
         bench.drain();
     }

@@ -92,7 +92,6 @@ class Budget(JobsCase):
         for size in (1000, 100_000):
             publish(self.host, range(3_000_000 // size), size=size, topic="t")
         self.assert_within(150_000_000)
-        self.assertEqual(self.host.call("status")["api"]["lagged"], 0)
         got = [int(leaked[1].next_event("message")[1]) for _ in range(3030)]
         self.assertEqual(got, [*range(3000), *range(30)])
 
@@ -107,8 +106,8 @@ class Budget(JobsCase):
             self.assertEqual(reader.read()[0]["event"], "message")
         self.assert_within(LIMIT)
         self.assertIn(f"the user {CARELESS[0]} ", self.findings()["api_memory"])
+        self.assertGreater(leaked[0].next_event("gap")[0]["messages"], 0)
         self.assertRegex(self.host.command("check").stdout, "^WARNING .* has lost")
-        self.assertGreater(leaked[0].next_event("lagged")[0]["messages"], 0)
         for api in leaked:
             api.close()
         eventually(lambda: self.host.call("status")["api"]["memory"] < 4 << 20, "the memory to be free")
@@ -247,7 +246,7 @@ class OneUser(JobsCase):
         for _ in range(60):
             self.connect("subscribe", topics=["t"])
         publish(self.host, range(6000), size=1000, topic="t")
-        self.assertGreater(self.host.call("status")["api"]["lagged"], 0)
+        self.assertIn("api_memory", [finding["code"] for finding in self.host.call("status")["findings"]])
         self.host.call("set", key="k", value="v")
         self.assertEqual(watcher.next_event("value")[0]["value"], "v")
         publish(self.host, [1], size=100_000)

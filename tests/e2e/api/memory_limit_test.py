@@ -76,7 +76,7 @@ class Sockets(ConfinedCase):
             for _ in range(20):
                 publish(host, range(1_000_000 // size), size=size, topic="t")
         self.assert_alive()
-        self.assertGreater(stuck[-1].next_event("lagged")[0]["messages"], 0)
+        self.assertEqual(stuck[-1].next_event("gap")[0]["reason"], "dropped")
         for api in stuck:
             api.close()
         eventually(lambda: host.call("status")["api"]["memory"] < MIB, "the memory to be free")

@@ -63,21 +63,24 @@ class ProgramsCase(JobsCase):
 
 class Programs(ProgramsCase):
     def test_a_stopped_subscriber_is_named_with_what_it_has_lost(self):
-        a, b = self.network_of("a", "b")
+        a, b = self.network_of("a", "b", config='[limits]\nstore = "8MiB"\n')
         self.assertEqual(b.command("check", "--programs").returncode, 0)
         (stopped := self.connect(b, "mailer")).call("subscribe", topics=["news/*"])
         self.connect(b).call("subscribe", topics=["sport"])
         publish(b, range(12000), size=2000, topic="news/today")
         (row,) = programs(a, topic="news/today")
-        self.assert_has(row, host="b", kind="subscriber", name="mailer", pid=os.getpid(), topics=["news/*"],
-                        problem="dropping", cause="slow", done=12000 - row["dropped"])
         self.assertGreater(row["unread"], 1 << 20)
         self.assertGreater(programs(a, topic="news/*")[0]["lag"], row["lag"])
+        lost = stopped.next_event("gap")[0]["messages"]
+        while int(stopped.next_event("message")[1]) < 11999:
+            pass
+        (row,) = programs(a, topic="news/today")
+        self.assert_has(row, host="b", kind="subscriber", name="mailer", pid=os.getpid(), topics=["news/*"],
+                        problem="dropping", cause="gap", dropped=lost, done=12000 - lost)
         self.assert_finding(b, "program_dropping", f"mailer (pid {os.getpid()}, user {row['user']}) on news/* has lost "
                                                    f"{row['dropped']} messages", is_advice=False)
         self.assertRegex(a.command("clients", "--problems").stdout,
                          rf"\nb +\d+ +\S+ +mailer +subscriber +news/\* +\d+ +0 +{row['dropped']} .*dropping.*\n$")
-        self.assertEqual(stopped.next_event("lagged")[0]["messages"], row["dropped"])
         self.assert_has(programs(a, topic="news/*")[0], lag=0, unread=0)
         stopped.close()
         eventually(lambda: programs(a, topic="news/*")[0].get("ended"), "it to be listed as ended")

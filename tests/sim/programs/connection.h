@@ -45,9 +45,11 @@ public:
     }
     std::size_t queued() const override { return inbox.size(); }
     bool has_room() const override { return inbox.size() < room_; }
+    bool has_room_for(std::size_t, bool long_queue) const override {
+        return long_queue || has_room();
+    }
     bool is_lagging() const override { return false; }
     void wake() override { daemon_.wake(); }
-    void offer_message(const gossip::Delivery& delivery) override { add_message(delivery); }
     void add_message(const gossip::Delivery& delivery) override;
     void add_job(const gossip::Delivery& delivery, const host::GroupName&, std::uint32_t) override {
         add_message(delivery);

@@ -118,6 +118,7 @@ struct AccountsFixture {
         arrived.id.index = ++arrivals;
         arrived.publisher = asker;
         arrived.letter = &letter;
+        if (letter.kind == gossip::Letter::Kind::message) target.store(arrived);
         hub.handle_delivery(arrived);
         hub.serve_letters();
     }

@@ -8,19 +8,19 @@
 
 namespace hearsay::host {
 
-TEST_CASE("a message that does not fit is counted, and told where it is missing") {
+TEST_CASE("an event that does not fit is counted, and told where it is missing") {
     ApiBacklog backlog(100);
-    CHECK(backlog.add_message(std::string(60, 'a'), {}));
-    CHECK_FALSE(backlog.add_message(std::string(50, 'b'), {}));
-    CHECK_FALSE(backlog.add_message("c", {}));  // would fit, but must not overtake the notice
+    CHECK(backlog.add_event(std::string(60, 'a')));
+    CHECK_FALSE(backlog.add_event(std::string(50, 'b')));
+    CHECK_FALSE(backlog.add_event("c"));  // would fit, but must not overtake the notice
     CHECK_FALSE(backlog.add_event("d"));
     CHECK(backlog.missed_total() == 3);
     backlog.consume(5);
     CHECK(backlog.size() == 55);  // more than half is still there: no notice
     backlog.consume(10);
     CHECK(pending_text(backlog) ==
-          std::string(45, 'a') + "{\"event\":\"lagged\",\"messages\":2,\"events\":1}\n");
-    CHECK(backlog.add_message("e", {}));
+          std::string(45, 'a') + "{\"event\":\"lagged\",\"messages\":0,\"events\":3}\n");
+    CHECK(backlog.add_event("e"));
     CHECK(pending_text(backlog).back() == 'e');
 }
 
@@ -32,25 +32,14 @@ TEST_CASE("replies enter a full queue") {
     CHECK_FALSE(backlog.add_event("x"));
 }
 
-TEST_CASE("an empty queue takes a message larger than its limit") {
+TEST_CASE("an empty queue takes an event larger than its limit") {
     ApiBacklog backlog(10);
-    CHECK(backlog.add_message(std::string(50, 'm'), bytes_of("payload")));
+    CHECK(backlog.add_event(std::string(57, 'm')));
     CHECK(backlog.size() == 57);
-    CHECK_FALSE(backlog.add_message("n", {}));
+    CHECK_FALSE(backlog.add_event("n"));
 }
 
-TEST_CASE("planned bytes count when a message asks to be admitted") {
-    ApiBacklog backlog(100);
-    CHECK(backlog.admit_message(0, 60));
-    CHECK(backlog.admit_message(60, 40));
-    CHECK_FALSE(backlog.admit_message(100, 1));
-    CHECK(backlog.missed_total() == 1);
-    backlog.add_reply(std::string(100, 'x'));
-    backlog.consume(100);
-    CHECK(pending_text(backlog) == "{\"event\":\"lagged\",\"messages\":1,\"events\":0}\n");
-}
-
-// Goal: what comes out is what went in, in order, and every message is either there or counted.
+// Goal: what comes out is what went in, in order, and every event is either there or counted.
 TEST_CASE("nothing is lost uncounted, whatever the order of adding and writing") {
     const auto seed = GENERATE(take(1, random(1, 1'000'000)));
     CAPTURE(seed);
@@ -65,8 +54,7 @@ TEST_CASE("nothing is lost uncounted, whatever the order of adding and writing")
     };
     for (int round = 0; round < 20'000; ++round) {
         if (random_bits() % 3 != 0) {
-            const bool entered =
-                backlog.add_message("m" + std::string(random_bits() % 80, '.'), {});
+            const bool entered = backlog.add_event("m" + std::string(random_bits() % 80, '.'));
             ++(entered ? added : refused);
             REQUIRE(backlog.size() <= 500 + 100);
         } else if (!backlog.empty()) {
@@ -75,7 +63,7 @@ TEST_CASE("nothing is lost uncounted, whatever the order of adding and writing")
     }
     while (!backlog.empty()) write(backlog.size());
     std::uint64_t told = 0;
-    const std::string mark = "{\"event\":\"lagged\",\"messages\":";
+    const std::string mark = "{\"event\":\"lagged\",\"messages\":0,\"events\":";
     for (auto at = written.find(mark); at != std::string::npos; at = written.find(mark, at + 1))
         told += std::stoull(written.substr(at + mark.size()));
     // Each notice has one 'm' of its own, in "messages".

@@ -4,13 +4,14 @@
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/fixture.h"
+#include "tests/unit/daemon/api/real_store.h"
 
 namespace hearsay::host {
 
 TEST_CASE("who asks for batches gets what came together on one line") {
     Fixture f;
     f.ask(R"({"op":"subscribe","topics":["*"],"batch":true})");
-    for (int i = 0; i < 3; ++i) f.hub.handle_delivery(delivery("t", std::to_string(i)));
+    for (int i = 0; i < 3; ++i) f.arrive(delivery("t", std::to_string(i)));
     const std::string bytes = f.take();
     const Json line = Json::parse(bytes.substr(0, bytes.find('\n')));
     CHECK(line["messages"].size() == 3);
@@ -24,10 +25,10 @@ TEST_CASE("who asks for runs gets one entry for messages signed together, if it 
     f.take(choosy);
     f.ask(R"({"op":"subscribe","topics":["*"],"runs":true})");
     gossip::Delivery one = delivery("t", "x");
-    for (one.id.index = 0; one.id.index < 3; ++one.id.index) f.hub.handle_delivery(one);
+    for (one.id.index = 0; one.id.index < 3; ++one.id.index) f.arrive(one);
     one = delivery("a", "y");
     one.id.uid.bytes[0] = 1;
-    f.hub.handle_delivery(one);
+    f.arrive(one);
     const std::string bytes = f.take();
     const Json line = Json::parse(bytes.substr(0, bytes.find('\n')));
     REQUIRE(line["messages"].size() == 2);
@@ -36,71 +37,59 @@ TEST_CASE("who asks for runs gets one entry for messages signed together, if it 
     CHECK(line["sizes"] == Json::parse("[1,1,1,1]"));
     CHECK(bytes.substr(bytes.find('\n') + 1) == "xxxy");
     CHECK(f.take(choosy).starts_with(R"({"event":"message","id":"01)"));
-    // What a reader misses is in no run.
-    f.target.configuration.api.subscriber_queue = 64 << 10;
-    Conversation slow(f.hub, Peer{kAnn, kAnn, {}});
-    slow.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"],\"runs\":true}\n"));
-    f.take(slow);
-    const std::string payload(30'000, 'x');
-    one = delivery("t", payload);
-    for (one.id.index = 0; one.id.index < 5; ++one.id.index) f.hub.handle_delivery(one);
-    const std::string two = f.take(slow);
-    CHECK(Json::parse(two.substr(0, two.find('\n')))["messages"][0]["count"] == 2);
-    CHECK(Json::parse(f.take(slow))["messages"] == 3);
 }
 
-namespace {
-
-// All that random subscribers read of random batches, and then the statistics of the topics.
-std::vector<std::string> read_batches(std::uint32_t seed, bool is_in_runs) {
-    static const std::array<std::string, 5> kKeys{
-        R"("topics":["*"],"runs":true)", R"("topics":["a"],"runs":true)",
-        R"("topics":["?x"],"runs":true)", R"("topics":["b"],"batch":true)", R"("topics":["c"])"};
-    static const std::array<std::string, 3> kTopics{"a", "b", "c"};
-    static const std::string kBytes(4000, 'x');
+TEST_CASE("readers of any kind and pace get each message of random batches once, in order") {
+    const std::array<std::string, 4> keys{R"("topics":["*"],"runs":true)",
+                                          R"("topics":["a"],"runs":true)",
+                                          R"("topics":["b"],"batch":true)", R"("topics":["a"])"};
+    const auto seed = GENERATE(range(0U, 6U));
+    CAPTURE(seed);
     std::mt19937 random(seed);
     Fixture f;
-    f.target.configuration.api.subscriber_queue = (64 << 10) + random() % (600 << 10);
-    std::list<Conversation> readers;
-    for (auto left = 1 + random() % 3; left > 0; --left)
+    RealStore store(f.target);
+    f.target.configuration.api.subscriber_queue = (64 << 10) + random() % (200 << 10);
+    std::deque<Conversation> readers;
+    for (const std::string& own : keys) {
         readers.emplace_back(f.hub, Peer{kAnn, kAnn, {}})
-            .receive(bytes_of(R"({"op":"subscribe",)" + kKeys[random() % kKeys.size()] + "}\n"));
-    std::vector<std::string> read;
-    for (std::uint8_t number = 0; number < 12; ++number) {
-        std::vector<gossip::Delivery> batch;
-        const auto size_max = 1 + random() % kBytes.size();
-        const auto count = 1 + random() % 700;
-        for (std::uint32_t index = 0; index < count; ++index) {
-            const bool changes = index > 0 && random() % 300 == 0;
-            gossip::Delivery one = delivery(
-                index == 0 || changes ? kTopics[random() % kTopics.size()] : batch.back().topic,
-                std::string_view(kBytes).substr(0, random() % size_max));
-            one.id.uid.bytes[0] = number;
-            one.id.index = index;
-            one.changes_topic = changes;
-            batch.push_back(one);
-        }
-        for (std::span<const gossip::Delivery> rest = batch; !rest.empty();) {
-            const gossip::DeliveryRun run =
-                is_in_runs ? gossip::DeliveryRun::first_of(rest) : rest.front();
-            f.hub.handle_delivery(run);
-            rest = rest.subspan(run.size());
-        }
-        for (Conversation& reader : readers)
-            if (random() % 2 == 0 || number == 11) read.push_back(f.take(reader) + f.take(reader));
+            .receive(bytes_of(R"({"op":"subscribe",)" + own + "}\n"));
+        readers.back().flush();
+        f.take(readers.back());
     }
-    read.push_back(f.ask(R"({"op":"topics"})").dump());
-    return read;
-}
-
-}  // namespace
-
-TEST_CASE("programs read the same bytes whether messages are delivered in runs or one by one") {
-    for (std::uint32_t seed = 0; seed < 40; ++seed) {
-        CAPTURE(seed);
-        const bool is_same = read_batches(seed, true) == read_batches(seed, false);
-        CHECK(is_same);
+    std::array<std::string, 4> read;
+    const auto read_payloads = [&](std::size_t number) {
+        readers[number].flush();
+        const std::string bytes = f.take(readers[number]);
+        for (std::string_view rest = bytes; !rest.empty();) {
+            const Json line = Json::parse(rest.substr(0, rest.find('\n')));
+            rest.remove_prefix(rest.find('\n') + 1);
+            std::size_t size = line.value("size", std::size_t{0});
+            for (const std::size_t one : line.value("sizes", std::vector<std::size_t>()))
+                size += one;
+            read[number] += rest.substr(0, size);
+            rest.remove_prefix(size);
+        }
+    };
+    std::map<std::string, std::string> published;
+    for (int burst = 0; burst < 8; ++burst) {
+        std::string topic = "a";
+        for (auto left = 1 + random() % 700; left > 0; --left) {
+            if (random() % 200 == 0) topic = topic == "a" ? "b" : "a";
+            const std::string payload = std::to_string(random()) + std::string(random() % 500, ' ');
+            REQUIRE(store.lan().try_publish(1, payload, topic, {std::chrono::hours(1), {}, 1}));
+            published[topic] += payload;
+            published["*"] += payload;
+        }
+        store.run_for(std::chrono::milliseconds(100));
+        f.hub.messaging().end_turn();
+        for (std::size_t number = 0; number < readers.size(); ++number)
+            if (random() % 2 == 0) read_payloads(number);
     }
+    for (std::size_t number = 0; number < readers.size(); ++number) {
+        do read_payloads(number);
+        while (readers[number].wants_turn());
+    }
+    CHECK((read == std::array{published["*"], published["a"], published["b"], published["a"]}));
 }
 
 }  // namespace hearsay::host

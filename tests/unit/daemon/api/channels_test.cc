@@ -229,7 +229,7 @@ TEST_CASE("the node learns of each new topic of many, and is not told again", "[
     CHECK((is_read("other") && is_read("room/0")));
 }
 
-TEST_CASE("a live channel without credit lags alone, and is told how much", "[channels]") {
+TEST_CASE("a channel without credit waits alone, and loses nothing", "[channels]") {
     ChannelFixture f;
     const bool batches = GENERATE(false, true);
     f.subscribe(1, 1024, on_topics({"t"}, {{"batch", batches}}));
@@ -238,20 +238,17 @@ TEST_CASE("a live channel without credit lags alone, and is told how much", "[ch
     f.run();
     CHECK(f.count(2, "message") == 10);
     CHECK(f.streams[1].size() < 3000);
-    f.streams[1].clear();
-    f.call("channel.credit", 1, {{"bytes", 3000}});
-    CHECK(
-        f.lines(1) ==
-        std::vector<Json>{{{"event", "lagged"}, {"messages", 9}, {"events", 0}, {"payload", ""}}});
+    for (int i = 0; i < 9; ++i) f.call("channel.credit", 1, {{"bytes", 3000}});
+    CHECK(std::ranges::count(f.streams[1], 'x') >= 20'000);
     Json use = f.ask(R"({"op":"status"})")["api"];
     CHECK(use.erase("memory") + use.erase("memory_limit") == 2);
-    CHECK(use == Json{{"clients", 1}, {"subscribers", 2}, {"lagged", 9}, {"missed", 0}});
+    CHECK(use == Json{{"clients", 1}, {"subscribers", 2}, {"lagged", 0}, {"missed", 0}});
 }
 
 TEST_CASE("all channels together queue no more than a connection does", "[channels]") {
     ChannelFixture f;
-    const bool reads_store = GENERATE(false, true);
-    const Json keys = reads_store ? Json{{"since", 0}} : Json{{"batch", true}};
+    const bool replays = GENERATE(false, true);
+    const Json keys = replays ? Json{{"since", 0}} : Json::object();
     for (std::uint64_t i = 0; i < 100; ++i) f.subscribe(i, 1 << 30, on_topics({"t"}, keys));
     for (int i = 0; i < 4; ++i) {  // the socket is not read
         f.deliver("t", std::string(40'000, 'x'));
@@ -260,14 +257,8 @@ TEST_CASE("all channels together queue no more than a connection does", "[channe
         CHECK(f.conversation.output().backlog().load() < f.hub.config().subscriber_queue + 100'000);
     }
     CHECK_FALSE(f.conversation.wants_turn());
-    if (!reads_store) f.streams.clear();
     f.run();
-    for (std::uint64_t i = 0; i < 100; ++i) {
-        if (reads_store)
-            CHECK(f.count(i, "message") == 4);
-        else
-            CHECK_THAT(f.streams[i], Catch::Contains(R"("event":"lagged")"));
-    }
+    for (std::uint64_t i = 0; i < 100; ++i) CHECK(f.count(i, "message") == 4);
 }
 
 TEST_CASE("a request for a channel that is not open is refused with its payload", "[channels]") {
@@ -317,12 +308,13 @@ TEST_CASE("a channel that loses its right is closed alone, and refused after", "
 )");
     f.api().topics = {{"secret", {"bob"}, {}}};
     f.hub.handle_reload();
-    f.hub.handle_delivery(delivery("secret", "x"));
+    f.arrive("secret", "x", {});
     CHECK(ask("") ==
           std::vector<Json>{
               {{"event", "closed"}, {"channel", 1}, {"reason", "forbidden"}, {"payload", ""}}});
     CHECK_THAT(f.audit.back(), Catch::Contains("op=channel.close topic=secret"));
-    f.hub.handle_delivery(delivery("public", "x"));
+    f.arrive("public", "x", {});
+    f.hub.messaging().end_turn();
     CHECK(ask("xy").at(0)["channel"] == 2);
     CHECK(f.target.published.empty());
     CHECK_THAT(ask(secret).at(1)["payload"].get<std::string>(), Catch::Contains("forbidden"));

@@ -127,7 +127,7 @@ TEST_CASE("a message reaches every subscriber over its socket") {
         Fixture::write(*client, "{\"op\":\"subscribe\",\"topics\":[\"t\"]}\n");
         f.read(*client);
     }
-    f.target->on_delivery(delivery("t", "hello"));
+    f.target->store(delivery("t", "hello"));
     const std::string first = f.read(one);
     CHECK_THAT(first, Catch::EndsWith("\"size\":5}\nhello"));
     CHECK(f.read(two) == first);
@@ -143,12 +143,12 @@ TEST_CASE("a reader that never reads costs a bounded queue and does not slow ano
     }
     const std::string payload(100'000, 'x');
     for (int i = 0; i < 200; ++i) {
-        f.target->on_delivery(delivery("t", payload));
+        f.target->store(delivery("t", payload));
         CHECK_THAT(f.read(quick), Catch::EndsWith(payload));
     }
-    const std::string late = f.read(slow);
-    CHECK(late.size() < (9 << 20));
-    CHECK_THAT(late, Catch::Contains("{\"event\":\"lagged\",\"messages\":"));
+    Fixture::write(quick, "{\"op\":\"status\"}\n");
+    const std::string status = f.read(quick);
+    CHECK(std::stoull(status.substr(status.find("\"memory\":") + 9)) < (9 << 20));
 }
 
 TEST_CASE("a connection over the limit is told so and closed") {

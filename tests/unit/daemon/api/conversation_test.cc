@@ -179,8 +179,8 @@ TEST_CASE("a message comes once to every connection that listens, however many p
     Fixture f;
     Conversation other(f.hub, Peer{kAnn, kAnn, {}});
     CHECK(f.ask(R"({"op":"subscribe","topics":["deploy","de*","ci.?"]})")["ok"] == true);
-    f.hub.handle_delivery(delivery("deploy", "abc"));
-    f.hub.handle_delivery(delivery("other", "x"));
+    f.arrive(delivery("deploy", "abc"));
+    f.arrive(delivery("other", "x"));
     const std::string bytes = f.take();
     CHECK(Json::parse(bytes.substr(0, bytes.find('\n')))["topic"] == "deploy");
     CHECK(bytes.substr(bytes.find('\n') + 1) == "abc");
@@ -196,7 +196,7 @@ TEST_CASE("messages carry the name of their publisher") {
     f.ask(R"({"op":"subscribe","topics":["*"]})");
     gossip::Delivery from = delivery("t", "");
     from.publisher = member.id;
-    f.hub.handle_delivery(from);
+    f.arrive(from);
     CHECK(f.reply()["name"] == "alpha");
 }
 
@@ -222,30 +222,30 @@ TEST_CASE("unsubscribing by pattern and as a whole ends deliveries") {
     Fixture f;
     f.ask(R"({"op":"subscribe","topics":["a","b"]})");
     f.ask(R"({"op":"unsubscribe","topics":["a"]})");
-    f.hub.handle_delivery(delivery("a", ""));
+    f.arrive(delivery("a", ""));
     CHECK(f.take().empty());
-    f.hub.handle_delivery(delivery("b", ""));
+    f.arrive(delivery("b", ""));
     CHECK_FALSE(f.take().empty());
     f.ask(R"({"op":"unsubscribe"})");
-    f.hub.handle_delivery(delivery("b", ""));
+    f.arrive(delivery("b", ""));
     CHECK(f.take().empty());
 }
 
-TEST_CASE("a slow reader loses messages and is told how many") {
+TEST_CASE("a slow reader has a bounded queue, and gets the rest from the store") {
     Fixture f;
     f.target.configuration.api.subscriber_queue = 64 << 10;
     Conversation slow(f.hub, Peer{kAnn, kAnn, {}});
     slow.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"]}\n"));
     f.take(slow);
     const std::string payload(10'000, 'x');
-    for (int i = 0; i < 20; ++i) f.hub.handle_delivery(delivery("t", payload));
-    CHECK(slow.output().backlog().size() <= 64 << 10);
-    f.take(slow);
-    const Json notice = Json::parse(f.take(slow));
-    CHECK(notice == Json::parse(R"({"event":"lagged","messages":14,"events":0})"));
-    f.hub.handle_delivery(delivery("t", ""));
-    CHECK(Json::parse(f.take(slow))["event"] == "message");
-    CHECK(f.ask(R"({"op":"status"})")["api"]["lagged"] == 14);
+    for (int i = 0; i < 20; ++i) f.arrive(delivery("t", payload));
+    std::size_t bytes = 0;
+    do {
+        slow.flush();
+        CHECK(slow.output().backlog().size() <= 64 << 10);
+        bytes += static_cast<std::size_t>(std::ranges::count(f.take(slow), 'x'));
+    } while (slow.wants_turn());
+    CHECK(bytes == 20 * payload.size());
 }
 
 TEST_CASE("events come when asked for, until asked not to") {
@@ -388,8 +388,8 @@ TEST_CASE("rates are differences over time") {
 
 TEST_CASE("topics seen are listed") {
     Fixture f;
-    f.hub.handle_delivery(delivery("b", ""));
-    f.hub.handle_delivery(delivery("a", ""));
+    f.arrive(delivery("b", ""));
+    f.arrive(delivery("a", ""));
     const Json reply = f.ask(R"({"op":"topics"})");
     REQUIRE(reply["topics"].size() == 2);
     CHECK(reply["topics"][0]["topic"] == "a");
@@ -473,7 +473,7 @@ TEST_CASE("mistakes on one connection leave the others alone") {
     f.take(other);
     f.send("rubbish\n{\"op\":\"publish\",\"topic\":\"t\",\"size\":-1}\n");
     CHECK(f.conversation.is_finished());
-    f.hub.handle_delivery(delivery("t", "x"));
+    f.arrive(delivery("t", "x"));
     CHECK_FALSE(f.take(other).empty());
     CHECK_FALSE(other.is_finished());
 }

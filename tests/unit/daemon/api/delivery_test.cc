@@ -18,15 +18,7 @@ constexpr const char* kGapOfThree =
 
 }  // namespace
 
-TEST_CASE("a subscriber gets a gap for a loss, after the messages that came before") {
-    Fixture f;
-    f.ask(R"({"op":"subscribe","topics":["t"],"batch":true})");
-    f.hub.handle_delivery(delivery("t", "before"));
-    f.hub.handle_event(loss_of(3));
-    CHECK(f.take().ends_with(std::string("before") + kGapOfThree));
-}
-
-TEST_CASE("a loss gives no gap to a publisher, and no second one to a reader of the store") {
+TEST_CASE("the event of a loss is no gap, since subscribers find that in the store") {
     Fixture f;
     f.hub.handle_event(loss_of(3));
     CHECK(f.take().empty());
@@ -47,7 +39,7 @@ TEST_CASE("a loss is an event with its count") {
 
 TEST_CASE("gaps that find a full queue are added up and sent when it drains") {
     ApiBacklog backlog(100);
-    backlog.add_message(std::string(200, 'x'), {});
+    backlog.add_reply(std::string(200, 'x'));
     backlog.add_loss(1);
     backlog.add_loss(2);
     CHECK(backlog.size() == 200);

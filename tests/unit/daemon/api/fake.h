@@ -1,5 +1,6 @@
 #pragma once
 
+#include <deque>
 #include <string>
 #include <vector>
 
@@ -150,19 +151,50 @@ public:
         return 1000 + calls.size();
     }
 
-    // Set by a RealStore. Without one, it reads like a host that is in no network.
+    // Set by a RealStore. Without one, readers get what store() is given, one message in each step.
+    // That has no positions, so a cursor counts the messages that it has passed in its `reach`.
     const gossip::Engine* engine = nullptr;
     Now engine_now;
+    void store(gossip::Delivery message) {
+        Stored& one = stored.emplace_back(
+            Stored{message, std::string(message.topic), std::string(text_of(message.payload))});
+        one.message.topic = one.topic;
+        one.message.payload = bytes_of(one.payload);
+        if (message.letter != nullptr) one.message.letter = &(one.letter = *message.letter);
+        // A real id is that of one message, whose line the daemon writes once.
+        if (message.id == gossip::MessageId{})
+            one.message.id.index = static_cast<std::uint32_t>(2 * (stored.size() - 1));
+    }
+    struct Stored {
+        gossip::Delivery message;
+        std::string topic;
+        std::string payload;
+        gossip::Letter letter{};
+    };
+    std::deque<Stored> stored;
+    static std::size_t passed_by(const gossip::Cursor& cursor) {
+        return static_cast<std::size_t>(cursor.reach.since.time_since_epoch().count());
+    }
     gossip::Cursor begin_replay(const gossip::ReplayStart& start) const override {
-        return engine ? engine->begin_replay(start, engine_now) : gossip::Cursor(start, {});
+        if (engine != nullptr) return engine->begin_replay(start, engine_now);
+        gossip::Cursor cursor(start, {});
+        cursor.reach.since = Instant(Duration(stored.size()));
+        return cursor;
     }
     gossip::ReplayStep replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
                               std::size_t& looks) const override {
-        if (engine == nullptr) return {};
-        return engine->replay(cursor, filter, looks);
+        if (engine != nullptr) return engine->replay(cursor, filter, looks);
+        while (passed_by(cursor) < stored.size()) {
+            const Stored& next = stored[passed_by(cursor)];
+            cursor.reach.since += Duration(1);
+            if (filter.wants_topic && filter.wants_topic(next.topic)) return {{&next.message, 1}};
+        }
+        return {};
     }
     gossip::ReplayState state_of(const gossip::Cursor& cursor) const override {
-        return engine ? engine->state_of(cursor) : gossip::ReplayState::end;
+        if (engine != nullptr) return engine->state_of(cursor);
+        return passed_by(cursor) < stored.size() ? gossip::ReplayState::readable
+                                                 : gossip::ReplayState::end;
     }
     std::optional<std::span<const gossip::Delivery>> replay_batch(
         const gossip::Position& position) const override {

@@ -31,6 +31,13 @@ struct Fixture {
     }
 
     void send(std::string_view bytes) { conversation.receive(bytes_of(bytes)); }
+    // For a target without a RealStore. Each subscriber reads the message if it has room.
+    void arrive(const gossip::Delivery& message) {
+        target.store(message);
+        hub.handle_delivery(message);
+        for (Subscriber* const subscriber : hub.feed().subscribers())
+            subscriber->follower().follow();
+    }
     // All that is in the backlog, taken.
     std::string take(Conversation& from) {
         from.output().flush_batch();

@@ -18,6 +18,7 @@ struct FollowFixture : Fixture {
     }
     // What one turn brings.
     std::string turn() {
+        hub.messaging().end_turn();
         conversation.follower().follow();
         return take();
     }
@@ -63,7 +64,6 @@ TEST_CASE("who asks for what came before gets it, then what comes, and each once
     CHECK(payloads_in(f.read_all()) == Texts{"1", "2", "3"});
     CHECK_FALSE(f.conversation.wants_turn());
     f.deliver("t", "4");
-    CHECK(f.conversation.follower().can_follow());
     CHECK(payloads_in(f.read_all()) == Texts{"4"});
     CHECK(f.turn().empty());
 }
@@ -121,10 +121,10 @@ TEST_CASE("what may be missing is told where it is missing, with the reason") {
     CHECK(f.ask(R"({"op":"status"})")["api"]["missed"] == 1);
 }
 
-TEST_CASE("who wants order reads from the store too, from now on") {
+TEST_CASE("a plain subscriber reads from the store too, from now on") {
     FollowFixture f;
     f.deliver("t", "1");
-    f.ask(R"({"op":"subscribe","topics":["t"],"ordered":true,"runs":true})");
+    f.ask(R"({"op":"subscribe","topics":["t"],"runs":true})");
     REQUIRE(f.store.lan().try_publish(1, "2", "t", {1h}));
     f.deliver("t", "3");
     const std::string bytes = f.read_all();
@@ -163,14 +163,25 @@ TEST_CASE("a connection that listens already cannot begin anew elsewhere, but ge
     CHECK(payloads_in(f.read_all()) == Texts{"1", "2"});
 }
 
+TEST_CASE("a connection is ordered unless its first subscribe asks for no order") {
+    FollowFixture f;
+    f.ask(R"({"op":"subscribe","topics":["a"]})");
+    CHECK(f.conversation.follower().is_ordered());
+    CHECK(f.ask(R"({"op":"subscribe","topics":["b"],"ordered":false})")["ok"] == false);
+    f.ask(R"({"op":"unsubscribe"})");
+    f.ask(R"({"op":"subscribe","topics":["a"],"ordered":false})");
+    CHECK(f.ask(R"({"op":"subscribe","topics":["b"]})")["ok"] == true);
+    CHECK_FALSE(f.conversation.follower().is_ordered());
+}
+
 TEST_CASE("a reader that has gone, or sends no more, takes no part of others' turns") {
     FollowFixture f;
     {
         Conversation gone(f.hub, Peer{kAnn, kAnn, {}});
-        gone.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"],\"ordered\":true}\n"));
+        gone.receive(bytes_of("{\"op\":\"subscribe\",\"topics\":[\"*\"],\"since\":1}\n"));
         CHECK(f.hub.feed().follower_count() == 1);
     }
-    f.ask(R"({"op":"subscribe","topics":["*"],"ordered":true})");
+    f.ask(R"({"op":"subscribe","topics":["*"],"since":1})");
     CHECK(f.hub.feed().follower_count() == 1);
     f.conversation.receive_end();
     CHECK(f.hub.feed().follower_count() == 0);

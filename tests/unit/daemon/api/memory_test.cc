@@ -4,6 +4,7 @@
 
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/fixture.h"
+#include "tests/unit/daemon/api/real_store.h"
 
 namespace hearsay::host {
 namespace {
@@ -60,7 +61,7 @@ TEST_CASE("a hundred backlogs hold one copy of a message, and each user pays for
     for (std::size_t i = 0; i < count; ++i) {
         const std::string line = std::to_string(i).append(290, ' ');
         const Bytes payload(size, static_cast<std::uint8_t>(i));
-        for (ApiBacklog& backlog : backlogs) REQUIRE(backlog.add_message(line, payload));
+        for (ApiBacklog& backlog : backlogs) backlog.add_reply(line, payload);
     }
     // Each has its own first bytes, and an entry for each further message.
     CHECK(budget.used() < 12 * kOneMiB + 100 * (2 * ApiBacklog::kOwnBytesMax + 48 * count));
@@ -104,32 +105,32 @@ TEST_CASE("a backlog and its channel give out what went in, whatever is shared")
 }
 
 TEST_CASE(
-    "a reader that is behind lags when its user has no memory, and one that keeps up does not") {
+    "a reader that is behind has no room when its user has no memory, and one that keeps up has") {
     MemoryBudget budget(16 * kOneMiB);
     ApiBacklog stuck(64 * kOneMiB, budget.account_of(1));
     ApiBacklog prompt(64 * kOneMiB, budget.account_of(1));
     const Bytes payload(100'000);
     for (int i = 0; i < 200; ++i) {
-        stuck.add_message(std::to_string(i), payload);
+        if (stuck.has_memory(0, payload.size())) stuck.add_reply(std::to_string(i), payload);
         stuck.end_writing();
-        CHECK(prompt.add_message(std::to_string(i), payload));
-        prompt.consume(prompt.size());
+        CHECK(prompt.has_memory(0, payload.size()));
     }
-    CHECK(stuck.is_lagging());
     CHECK(stuck.size() <= 8 * kOneMiB + payload.size());
-    stuck.consume(stuck.size());
-    CHECK(pending_text(stuck).starts_with(R"({"event":"lagged")"));
 }
 
-TEST_CASE_METHOD(Fixture, "a subscriber that had nothing queued is told what it lost for memory") {
+TEST_CASE_METHOD(Fixture, "without memory a subscriber gets small messages, and large ones later") {
+    RealStore store(target);
     ask(R"({"op":"subscribe","topics":["t"]})");
     MemoryCharge all(hub.memory().account_of(kAnn), static_cast<std::size_t>(hub.memory().limit()));
-    hub.handle_delivery(delivery("t", std::string(100'000, 'x')));
-    all.set(0);
+    store.add("t", "small");
+    store.add("t", std::string(100'000, 'x'));
     conversation.flush();
-    CHECK(reply() == Json{{"event", "lagged"}, {"messages", 1}, {"events", 0}});
-    hub.handle_delivery(delivery("t", "next"));
-    CHECK(take().ends_with("next"));
+    CHECK(take().ends_with("small"));
+    CHECK_FALSE(conversation.wants_turn());
+    all.set(0);
+    CHECK(conversation.wants_turn());
+    conversation.flush();
+    CHECK(take().size() > 100'000);
 }
 
 TEST_CASE_METHOD(Fixture, "a large payload is read only once its user has memory for all of it") {

@@ -303,7 +303,7 @@ TEST_CASE("a reader that ends with the message before a gap gets the gap next ti
 
 TEST_CASE("a name that changes its order gets no gap for what it has confirmed") {
     NamedFixture f;
-    f.subscribe(R"("name":"jobs","since":60)");
+    f.subscribe(R"("name":"jobs","since":60,"ordered":false)");
     f.store.add("t", "1", 1s);
     REQUIRE(f.read() == Texts{"1"});
     f.confirm(f.last);

@@ -335,7 +335,8 @@ TEST_CASE("a wildcard gets only what its account may read, live, replayed and ke
     auto& live = f.as("ann");
     const Json reply = live.ask(R"({"op":"subscribe","topics":["*"]})");
     CHECK_THAT(reply["warnings"][0].get<std::string>(), Catch::StartsWith("db/* is left out"));
-    for (const char* topic : {"db/password", "hearsay/run", "news"}) f.arrive(topic, "", {});
+    for (const char* topic : {"db/password", "hearsay/run", "news"}) store.add(topic, "new");
+    f.hub.messaging().end_turn();
     const auto arrived = live.take();
     REQUIRE(arrived.size() == 1);
     CHECK(arrived[0]["topic"] == "news");
@@ -344,7 +345,7 @@ TEST_CASE("a wildcard gets only what its account may read, live, replayed and ke
     late.conversation.receive(bytes_of(R"({"op":"subscribe","topics":["*"],"since":60})"
                                        "\n"));
     const auto replayed = late.take();
-    REQUIRE(replayed.size() == 2);
+    REQUIRE(replayed.size() == 3);
     CHECK(replayed[1]["payload"] == "stored");
 
     CHECK(f.sees_order("bob"));
@@ -355,7 +356,8 @@ TEST_CASE("a wildcard gets only what its account may read, live, replayed and ke
     CHECK_FALSE(f.sees_order(kFilesUser));
 
     f.api().topics[0].read = {"ann"};  // a reload counts for open connections
-    f.arrive("db/password", "", {});
+    store.add("db/password", "");
+    f.hub.messaging().end_turn();
     CHECK(live.take().size() == 1);
 }
 

@@ -72,7 +72,6 @@ private:
     bool has_room() const override { return true; }
     bool is_lagging() const override { return false; }
     void wake() override {}
-    void offer_message(const gossip::Delivery&) override {}
     void add_message(const gossip::Delivery&) override {}
     void add_job(const gossip::Delivery&, const GroupName&, std::uint32_t) override {}
     void add_gap(gossip::ReplayGap, std::uint64_t) override {}
