@@ -95,7 +95,7 @@ groups:
           description: "Raise limits.store, or shorten lifetimes: late hosts may miss messages"
 
       - alert: HearsayReaderTooSlow
-        expr: increase(hearsay_api_lagged_total[15m]) > 0
+        expr: increase(hearsay_api_lagged_total[15m]) + increase(hearsay_api_missed_total[15m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "A program on {{ $labels.instance }} reads too slowly and loses messages"

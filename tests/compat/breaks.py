@@ -6,6 +6,14 @@ The tests of golden files allow exactly these. expected_differences.toml does th
 # As signatures.py writes them. Empty it when the next release is recorded.
 PYTHON_NAMES = {"Client.set_tags", "AsyncClient.set_tags", "Client.ask",
                 "ThreadService.__init__", "ThreadWorker.__init__"}  # only a Client calls these two
+# Python parameters whose default has changed, as the release wrote them. Empty it when the next release is recorded.
+CHANGED_DEFAULTS = {"ordered=False": "ordered=None"}
+# Steps of the recorded conversation that are replaced, by their index. Empty it when the next release is recorded.
+# A slow subscriber reads on from the store, so it loses only what expires.
+CHANGED_STEPS = {
+    73: {"at": "alpha", "ask": {"op": "publish", "topic": "large", "sizes": [100_000] * 20, "lifetime": 1},
+         "payload": "x", "times": 2_000_000, "answer": "publish"},
+    74: {"at": "alpha", "ask": {"op": "status"}, "until": {"api.missed": "*"}, "answer": "status"}}
 # How the differences in the recorded conversation begin. Empty it when the next release is recorded.
 CHANGED_ANSWERS = (
     # A subscriber of the conversation has lost messages, which is now a warning and no advice.

@@ -29,7 +29,7 @@ import subprocess
 import tempfile
 import time
 
-from breaks import ADDED_KEYS, CHANGED_ANSWERS, IGNORED_KEYS
+from breaks import ADDED_KEYS, CHANGED_ANSWERS, CHANGED_STEPS, IGNORED_KEYS
 from shape import broken
 from support import harness
 
@@ -238,7 +238,8 @@ def broken_answers(recorded, is_upgraded=True):
             fields = {path: kinds for path, kinds in recorded["answers"][name].items()
                       if path.removeprefix("json[].config.") not in IGNORED_KEYS}
             found.extend(f"{name}: {what}" for what in broken(fields, answer))
-    steps = copy.deepcopy(recorded["steps"])
+    changed = CHANGED_STEPS if is_upgraded else {}
+    steps = copy.deepcopy([changed.get(index, step) for index, step in enumerate(recorded["steps"])])
     for request in (step["ask"] for step in steps if "ask" in step and is_upgraded):
         request.update(ADDED_KEYS.get(request.get("op"), {}))
     conversation = Conversation(steps)

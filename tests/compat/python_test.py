@@ -4,7 +4,7 @@ import os
 import sys
 import unittest
 
-from breaks import PYTHON_NAMES
+from breaks import CHANGED_DEFAULTS, PYTHON_NAMES
 from golden import ROOT, Promises, output_of
 from signatures import broken_offers, offered_by
 
@@ -20,6 +20,8 @@ class Python(Promises):
             offered = json.loads((release / "python.json").read_text())
             self.assertLessEqual(PYTHON_NAMES, offered.keys(), "breaks.py lists a name that the release did not have")
             promised = {name: text for name, text in offered.items() if name not in PYTHON_NAMES}
+            for old, new in CHANGED_DEFAULTS.items():
+                promised = {name: text.replace(old, new) for name, text in promised.items()}
             self.keep(release, broken_offers(promised, offered_by(hearsay)))
 
     def test_a_program_works(self):

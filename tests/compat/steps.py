@@ -109,8 +109,8 @@ MESSAGES = [
     ask("beta/one", "unsubscribe"),
     ask("alpha", "topics"),
     ask("alpha/slow", "subscribe", topics=["large"]),
-    ask("alpha", "publish", "x", times=2_000_000, count=20, topic="large"),
-    hear("alpha/slow", "lagged"),
+    ask("alpha", "publish", "x", times=2_000_000, count=20, topic="large", lifetime=1),
+    ask("alpha", "status", until={"api.missed": "*"}),
 ]
 COMMANDS = [
     run("alpha", "status", "--json"),

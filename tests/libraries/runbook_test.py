@@ -155,8 +155,8 @@ class Runbook(Case):
             for _ in messages: pass""")
         culprit.send_signal(signal.SIGSTOP)
         with self.beta.api() as publisher:
-            for _ in range(200):  # more than the 8 MiB that a daemon keeps for one reader
-                publisher.call("publish", os.urandom(60000), topic="catalogue")
+            for _ in range(200):  # more than the 8 MiB that a daemon queues for one reader
+                publisher.call("publish", os.urandom(60000), topic="catalogue", lifetime=3)
         self.trace("Who loses messages?", saying("dropping"), [culprit.pid])
 
 

@@ -93,6 +93,11 @@ void ProgramTable::look_at(SubscriberConnection& client, Instant now) {
     // A connection that only follows events can lag too.
     if (reading.first_pattern.empty()) return;
     note(client.output().backlog().missed_total(), reading.lagged, "slow");
+    // A look may copy a batch of 1 MiB, so channels are too many for it.
+    if (!client.output().is_channel() && now >= reading.look_for_losses_at) {
+        reading.look_for_losses_at = now + std::chrono::seconds(1);
+        client.follower().look_for_losses();
+    }
     note(client.reader().missed(), reading.missed, "gap");
     if (program.queued() > 0 || program.is_lagging() || client.follower().waits_for_reader())
         reading.behind_since = reading.behind_since.value_or(now);

@@ -41,6 +41,7 @@ public:
         std::uint64_t messages = 0;
         // The table sets it, and a message that finds nothing waiting clears it.
         std::optional<Instant> behind_since;
+        Instant look_for_losses_at{};
         // The losses that its record has.
         std::uint64_t lagged = 0;
         std::uint64_t missed = 0;

@@ -540,7 +540,18 @@ void Follower::fall_behind(const gossip::Cursor& cursor) {
     program_.wake();
 }
 
+// The losses of a name are counted in its backlog.
+void Follower::look_for_losses() {
+    if (named_ != nullptr || !cursor_ || has_room_to_follow()) return;
+    std::size_t looks = kLooksPerTurn;
+    const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
+    if (!step.messages.empty()) cursor_->put_back(step.position_of(step.messages.front()));
+    cursor_->add_gap(step.gap);
+    if (step.gap.reason != gossip::ReplayGap::never_came) missed_ahead_ = step.gap.missed;
+}
+
 void Follower::tell_gap(const gossip::Gap& gap) {
+    missed_ahead_ = 0;
     if (gap.reason != gossip::ReplayGap::never_came) missed_ += gap.missed;
     // Its own id a named reader cannot have made up.
     const bool is_own_id = is_resumed_ && gap.reason == gossip::ReplayGap::unknown_id;

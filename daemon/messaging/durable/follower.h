@@ -97,7 +97,9 @@ public:
         return named_ == nullptr ? BacklogTotals() : named_->backlog.totals();
     }
     // Messages that had left the store before they were read.
-    std::uint64_t missed() const { return missed_; }
+    std::uint64_t missed() const { return missed_ + missed_ahead_; }
+    // Counts those of a program that has no room for their gap. Not while the node delivers.
+    void look_for_losses();
 
 private:
     void open(const FollowOptions& options);
@@ -131,7 +133,8 @@ private:
     std::optional<gossip::ReplayStart> end_when_fetched_;  // while replay_end_ is not known yet
     NamedReader* named_ = nullptr;                         // of one that reads under a name
     std::uint64_t missed_ = 0;
-    std::size_t refused_size_ = 0;  // of the next message, if it has found no room
+    std::uint64_t missed_ahead_ = 0;  // of the gap that waits in its cursor
+    std::size_t refused_size_ = 0;    // of the next message, if it has found no room
     bool reads_only_new_ = false;
     bool shares_turns_ = false;  // it counts in Feed::follower_count()
     bool is_run_flagged_ = false;

@@ -106,8 +106,8 @@ class Budget(JobsCase):
             self.assertEqual(reader.read()[0]["event"], "message")
         self.assert_within(LIMIT)
         self.assertIn(f"the user {CARELESS[0]} ", self.findings()["api_memory"])
-        self.assertGreater(leaked[0].next_event("gap")[0]["messages"], 0)
         self.assertRegex(self.host.command("check").stdout, "^WARNING .* has lost")
+        self.assertGreater(leaked[0].next_event("gap")[0]["messages"], 0)
         for api in leaked:
             api.close()
         eventually(lambda: self.host.call("status")["api"]["memory"] < 4 << 20, "the memory to be free")

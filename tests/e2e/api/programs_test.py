@@ -68,20 +68,21 @@ class Programs(ProgramsCase):
         (stopped := self.connect(b, "mailer")).call("subscribe", topics=["news/*"])
         self.connect(b).call("subscribe", topics=["sport"])
         publish(b, range(12000), size=2000, topic="news/today")
-        (row,) = programs(a, topic="news/today")
-        self.assertGreater(row["unread"], 1 << 20)
-        self.assertGreater(programs(a, topic="news/*")[0]["lag"], row["lag"])
-        lost = stopped.next_event("gap")[0]["messages"]
-        while int(stopped.next_event("message")[1]) < 11999:
-            pass
+        time.sleep(1)  # between two looks for its losses
         (row,) = programs(a, topic="news/today")
         self.assert_has(row, host="b", kind="subscriber", name="mailer", pid=os.getpid(), topics=["news/*"],
-                        problem="dropping", cause="gap", dropped=lost, done=12000 - lost)
+                        problem="dropping", cause="gap")
+        self.assertGreater(row["unread"], 1 << 20)
+        self.assertGreater(programs(a, topic="news/*")[0]["lag"], row["lag"])
         self.assert_finding(b, "program_dropping", f"mailer (pid {os.getpid()}, user {row['user']}) on news/* has lost "
                                                    f"{row['dropped']} messages", is_advice=False)
         self.assertRegex(a.command("clients", "--problems").stdout,
                          rf"\nb +\d+ +\S+ +mailer +subscriber +news/\* +\d+ +0 +{row['dropped']} .*dropping.*\n$")
-        self.assert_has(programs(a, topic="news/*")[0], lag=0, unread=0)
+        self.assertEqual(stopped.next_event("gap")[0]["messages"], row["dropped"])
+        while int(stopped.next_event("message")[1]) < 11999:
+            pass
+        self.assert_has(programs(a, topic="news/*")[0], lag=0, unread=0, dropped=row["dropped"],
+                        done=12000 - row["dropped"])
         stopped.close()
         eventually(lambda: programs(a, topic="news/*")[0].get("ended"), "it to be listed as ended")
 

@@ -105,7 +105,7 @@ class Stalled(JobsCase):
             eventually(lambda: "durable:billing" in b.command("clients").stdout, "b to list it")
             listed = b.command("clients").stdout
             self.assertRegex(listed, r"durable:billing +orders/\* +0 +0 +5 .* ended, absent\n")
-            self.assertRegex(listed, r"durable:nightly .* ended\n")
+            self.assertRegex(listed, r"durable:nightly .* ended(, backlog of 1 .*)?\n")
             self.assertEqual(listed.count("durable:"), 2, listed)
             self.assertRegex(a.command("check").stdout, "^WARNING")
             self.restart(a)

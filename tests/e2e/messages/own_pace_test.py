@@ -83,7 +83,7 @@ class Alone(Case):
 
     def test_a_real_gap_makes_the_exit_code_1(self):
         self.start('[limits]\nstore = "8MiB"\n')
-        command = self.gated("--count", "8")
+        command = self.gated("--count", "24")  # more than its queue holds
         publish_numbers(self.host, range(60), 500_000)
         self.gate.touch()
         self.assertEqual(command.process.wait(PATIENCE), 1)

@@ -14,12 +14,12 @@ void RetainedBatches::Table::erase(const crypto::Uid& uid) {
 
 void RetainedBatches::add(StoredBatch& batch, LeavingBatch leaving) {
     if (find(batch.uid) != nullptr) return;
-    const std::shared_ptr<LeavingBatch> held(new LeavingBatch(std::move(leaving)),
-                                             [table = std::weak_ptr(table_)](LeavingBatch* one) {
-                                                 if (const auto all = table.lock())
-                                                     all->erase(one->uid);
-                                                 delete one;
-                                             });
+    // A batch that was lost may have been fetched and retained again, for other holders.
+    const auto release = [table = std::weak_ptr(table_)](LeavingBatch* one) {
+        if (const auto all = table.lock(); all && !one->is_lost) all->erase(one->uid);
+        delete one;
+    };
+    const std::shared_ptr<LeavingBatch> held(new LeavingBatch(std::move(leaving)), release);
     std::vector<StoredChunk> chunks = std::exchange(batch.chunks, {});
     StoredBatch& copy = table_->batches.emplace_back(Retained{batch, held.get()}).batch;
     copy.chunks = std::move(chunks);
