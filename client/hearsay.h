@@ -579,8 +579,8 @@ hearsay_code hearsay_watch(hearsay_client* handle, const char* const* keys, size
 hearsay_code hearsay_subscribe(hearsay_client* handle, const char* const* topics, size_t count);
 
 /* For `ordered`: a message need not wait for an earlier one that is being repaired. With 1 the
- * messages of each publishing connection come in order. With 0 the daemon decides, and it keeps
- * no order. */
+ * messages of each publishing connection come in order, and also with 0 unless the daemon is of
+ * 0.6.0. */
 #define HEARSAY_UNORDERED (-1)
 
 typedef struct hearsay_subscribe_options {

@@ -86,6 +86,7 @@ void Service::connect() try {
     // All offers that stand, every time: the store knows which ones it has.
     hearsay_subscribe_options all{};
     all.since_ms = static_cast<std::uint32_t>(30 * 24h / 1ms);
+    all.ordered = HEARSAY_UNORDERED;
     daemon_.subscribe({api::kOffersTopic}, all);
     daemon_.answer({api::kOffersTopic});
     complaint_.clear();

@@ -153,7 +153,8 @@ void Service::look_around() {
 }
 
 void Service::follow_orders() try {
-    client_.follow({api::kRunTopic}, {api::kHandlersReader, unserved_ms(folder_), 0, 1});
+    client_.follow({api::kRunTopic},
+                   {api::kHandlersReader, unserved_ms(folder_), HEARSAY_UNORDERED, 1});
     follows_orders_ = true;
 } catch (const client::Error& error) {  // the daemon has just ended, as for an upgrade
     os::log_new_warning(told_, error.what());

@@ -109,7 +109,7 @@ export interface SubscribeOptions extends Abortable {
   after?: string;
   /**
    * The messages of each publishing connection come in the order in which it sent them. With false, no message
-   * waits for an earlier one that is missing. Without this option the daemon decides, and it keeps no order.
+   * waits for an earlier one that is missing. Order is the default, unless the daemon is of 0.6.0.
    */
   ordered?: boolean;
   /** Called in place of the warning. What it throws ends the loop. */

@@ -407,6 +407,28 @@ class Scenarios(Hosts):
         self.assertEqual(self.publish("t/after"), program.topics(1))
         self.assertFalse(program.has_reported_loss(), program.log)
 
+    def test_messages_come_in_order_by_default(self):
+        program = self.begin("t/*", hosts=2)
+        topics = [f"t/{number}" for number in range(12)]
+        for number, topic in enumerate(topics):  # a small message arrives before the large one ahead of it
+            self.publisher.post(topic, bytes(1 if number % 2 else LARGE))
+        self.publisher.flush()
+        self.assertEqual(program.topics(len(topics)), topics)
+
+    def test_durable_subscription_keeps_its_messages_over_eviction_and_a_restart(self):
+        self.begin("t/* durable", hosts=2, config='[limits]\nstore = "8MiB"').kill()
+        topics = [f"t/{number}" for number in range(20)]
+        with hearsay.subscribe("t/*", path=self.host.path) as witness:
+            for topic in topics:
+                self.publish(topic, size=LARGE)
+                self.assertTrue(witness.receive(PATIENCE))
+        self.host.stop()
+        self.host.start()
+        program = self.subscribed("t/* durable")
+        self.assertEqual(program.topics(len(topics)), topics)
+        self.assertEqual(self.publish("t/after"), program.topics(1))
+        self.assertFalse(program.has_reported_loss(), program.log)
+
     def test_gap_is_reported(self):
         program = self.begin("t/*", config='[limits]\nstore = "8MiB"')
         burst = self.publish(*(f"t/{number}" for number in range(60)), size=LARGE)

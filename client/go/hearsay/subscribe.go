@@ -50,9 +50,9 @@ type SubscribeOptions struct {
 	// It does not go with Since.
 	After string
 	// Ordered delivers the messages of each publishing connection in the order in which it sent them.
+	// That is the default, unless the daemon is of 0.6.0.
 	Ordered bool
-	// Unordered delivers each message without waiting for an earlier one that is missing. Without
-	// either option the daemon decides, and it keeps no order.
+	// Unordered delivers each message without waiting for an earlier one that is missing.
 	Unordered bool
 	// OnGap is called within Next. By default gaps are logged.
 	OnGap func(Gap)

@@ -109,7 +109,7 @@ class AsyncClient(_Operations):
         await self._outbox.wait_async(until)
 
     async def subscribe(self, *topics: str, name: str | None = None, since: str | Duration | None = None,
-                        ordered: bool = False) -> AsyncSubscription:
+                        ordered: bool | None = None) -> AsyncSubscription:
         """As hearsay.subscribe(), and with a `name` as hearsay.follow_async(). `async for` gives the messages."""
         return await self._open(AsyncSubscription(topics, self._path, self._restart_wait, since, ordered, True, name))
 

@@ -89,7 +89,7 @@ class Client:
         return reply
 
     def subscribe(self, *topics: str, name: str | None = None, since: str | Duration | None = None,
-                  ordered: bool = False) -> Subscription:
+                  ordered: bool | None = None) -> Subscription:
         """As hearsay.subscribe(), and with a `name` as hearsay.follow(). A loop gives the messages. It goes on when
         the daemon is restarted, unless this client has `reconnect=False`."""
         self._check_open()

@@ -207,12 +207,14 @@ class _Feed(Generic[_Item]):
     def _note_missing(self, missing: _Missing) -> None:
         if missing.gaps:
             self.gaps += missing.gaps
-            if self._has_overflowed and missing.reason in ("dropped", "unknown_id"):
+            reads_only_new = "since" not in self._request and self._followed is None
+            if (reads_only_new and missing.reason == "dropped"
+                    or self._has_overflowed and missing.reason in ("dropped", "unknown_id")):
                 self.lagged += max(1, missing.messages)
             _log.warning("%s", _GAP_TEXTS.get(missing.reason) or
                          f"messages may be missing here: the daemon no longer has all of them ({missing.reason})")
         elif self._request["op"] == "subscribe":
-            # The daemon's queue has overflowed. Its store has the messages: resume as after a restart.
+            # The queue of a daemon of 0.6.0 has overflowed. Its store has the messages: resume as after a restart.
             self._has_overflowed = True
             self._disconnect()
         elif missing.lagged:

@@ -27,7 +27,7 @@ class Subscription(_Listener[Message]):
 
     def __init__(self, topics: Iterable[str], path: str | None = None,
                  timeout: Duration = ANSWER_TIMEOUT, since: str | Duration | None = None,
-                 ordered: bool = False, reconnect: bool | None = None,
+                 ordered: bool | None = None, reconnect: bool | None = None,
                  name: str | None = None) -> None:
         super().__init__(_subscribe_request(topics, since, ordered, name), _messages_in, path,
                          timeout, reconnect)
@@ -62,7 +62,7 @@ class AsyncSubscription(_AsyncListener[Message]):
 
     def __init__(self, topics: Iterable[str], path: str | None = None,
                  timeout: Duration = ANSWER_TIMEOUT, since: str | Duration | None = None,
-                 ordered: bool = False, reconnect: bool = True, name: str | None = None) -> None:
+                 ordered: bool | None = None, reconnect: bool = True, name: str | None = None) -> None:
         super().__init__(_subscribe_request(topics, since, ordered, name), _messages_in, path,
                          timeout, reconnect)
 
@@ -93,14 +93,15 @@ class AsyncEvents(_AsyncListener[Event]):
 
 
 def subscribe(*topics: str, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
-              since: str | Duration | None = None, ordered: bool = False,
+              since: str | Duration | None = None, ordered: bool | None = None,
               reconnect: bool | None = None) -> Subscription:
     """Subscribes. A program may have 16,000 subscriptions: beyond the first eight they share a connection.
 
     In a topic `*` stands for any run of characters and `?` for one. From the return on, nothing
     that arrives is missed. With `since`, the id of the last message that was seen or a number of
     seconds, what this host got after it and has not expired comes first. With `ordered` the
-    messages of each publishing connection come in the order in which it sent them.
+    messages of each publishing connection come in the order in which it sent them. That is the
+    default, unless the daemon is of 0.6.0. With False no message waits for one that is missing.
 
     `reconnect` says what happens when the daemon goes away, as for an upgrade. True: it is waited
     for, at the start for up to `timeout`, and what came after the last message follows. False: a
@@ -112,7 +113,7 @@ def subscribe(*topics: str, path: str | None = None, timeout: Duration = ANSWER_
 
 def follow(*topics: str, name: str | None = None, path: str | None = None,
            timeout: Duration = ANSWER_TIMEOUT, since: Duration | None = None,
-           ordered: bool = False) -> Subscription:
+           ordered: bool | None = None) -> Subscription:
     """The ordinary way to subscribe in a service: no message is missed while the network still holds
     it, however often the daemon, the host or, with a `name`, this program is restarted or crashes.
     Each message comes once, except after a crash.
@@ -126,7 +127,7 @@ def follow(*topics: str, name: str | None = None, path: str | None = None,
 
 def follow_async(*topics: str, name: str | None = None, path: str | None = None,
                  timeout: Duration = ANSWER_TIMEOUT, since: Duration | None = None,
-                 ordered: bool = False) -> AsyncSubscription:
+                 ordered: bool | None = None) -> AsyncSubscription:
     """The same as follow() for asyncio, where each task finishes its own messages.
 
     A message is of the task that called receive() or anext(), also under wait_for() or create_task().
@@ -143,7 +144,7 @@ def events(path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
 
 
 def subscribe_async(*topics: str, path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
-                    since: str | Duration | None = None, ordered: bool = False,
+                    since: str | Duration | None = None, ordered: bool | None = None,
                     reconnect: bool = True) -> AsyncSubscription:
     """The same as subscribe() for asyncio: `async with` connects, `async for` gives the messages.
 
@@ -159,13 +160,13 @@ def events_async(path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
 
 
 def _subscribe_request(topics: Iterable[str], since: str | Duration | None,
-                       ordered: bool, name: str | None) -> dict[str, Any]:
+                       ordered: bool | None, name: str | None) -> dict[str, Any]:
     wanted = [topics] if isinstance(topics, str) else [_topic(topic) for topic in topics]
     request: dict[str, Any] = {"op": "subscribe", "topics": wanted, "batch": True}
     if since is not None:
         request["since"] = since.strip() if isinstance(since, str) else _seconds(since)
-    if ordered:
-        request["ordered"] = True
+    if ordered is not None:
+        request["ordered"] = bool(ordered)
     if name is not None:
         request["name"] = name or f"follow-{os.getpid()}-{os.urandom(6).hex()}"
         request["keep"] = _KEEP_NAMED if name else _KEEP_OWN
