@@ -8,8 +8,10 @@ namespace hearsay::api {
 
 // The name under which hearsay-handlers answers questions. The daemon gives it only signed ones.
 inline constexpr const char* kHandlersProgram = "hearsay-handlers";
-// The name of its durable subscription.
+// The name of its durable subscription for queued runs.
 inline constexpr const char* kHandlersReader = "handlers";
+// Each handler has a durable subscription whose name begins with this. No other program may.
+inline constexpr const char* kHandlerReaderPrefix = "handlers.";
 
 enum class ClientKind : std::uint8_t { subscriber, responder, worker, caller, unknown };
 constexpr auto words_of(ClientKind) {

@@ -21,6 +21,10 @@ constexpr Span kForgetPause = 5s;
 constexpr std::size_t kWordSizeMax = 64;
 constexpr std::size_t kRivalsMax = 256;  // of one item
 
+Span lifetime_of_take(Span of_item) {
+    return of_item > kUnkeptMax ? of_item : std::min(of_item + kSameEventWithin, kUnkeptMax);
+}
+
 }  // namespace
 
 Bids::Bids(const std::string& socket, std::string name, Items items)
@@ -32,6 +36,8 @@ Bids::Bids(const std::string& socket, std::string name, Items items)
     lookout_.on_message = [this](const client::Frame& message) { hear(message); };
     lookout_.on_connected = [this] {
         Fields fields = Fields().text("op", "subscribe").texts("topics", {topic_});
+        // A word that is held back for its order would come after the answers to a roll call.
+        fields.flag("ordered", false);
         if (items_ == Items::messages) fields.number("since", kKeptMax / 1s);
         lookout_.request(fields,
                          [this](std::string_view reply) { tell_refusal(refusal_in(reply)); });
@@ -40,6 +46,11 @@ Bids::Bids(const std::string& socket, std::string name, Items items)
 
 void Bids::advance(const std::vector<std::string>& waiting) {
     lookout_.advance();
+    if (lookout_.is_answering()) {
+        const Moment now = moment_now();
+        if (!listened_at_ || now - *listened_at_ > kSameEventWithin) listening_since_ = now;
+        listened_at_ = now;
+    }
     if (lookout_.is_steady())
         bid(waiting);
     else
@@ -135,9 +146,14 @@ Bids::Verdict Bids::claim(const std::string& item, Span lifetime) {
         return Verdict::open;
     if (!lookout_.has_heard_all_since(*own->second.out_at + kSettle)) return Verdict::open;
     own->second.take_at = moment_now() + kBidLasts;
-    publish("takes", {item},
-            lifetime > kUnkeptMax ? lifetime : std::min(lifetime + kSameEventWithin, kUnkeptMax));
+    publish("takes", {item}, lifetime_of_take(lifetime));
     return Verdict::open;
+}
+
+bool Bids::may_have_missed_taker(const std::string& item, Span age, Span lifetime) const {
+    const auto heard = heard_.find(item);
+    return listened_at_ && (heard == heard_.end() || heard->second.takers.empty()) &&
+           moment_now() - age + lifetime_of_take(lifetime) < listening_since_;
 }
 
 void Bids::publish(const char* what, const std::vector<std::string>& items, Span lifetime) {

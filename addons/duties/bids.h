@@ -32,6 +32,9 @@ public:
     // For the first that waits, when the caller could act on it at once. `lifetime`: of the
     // message.
     Verdict claim(const std::string& item, Span lifetime = {});
+    // Whether a host may have taken this message so long before this program listened that its
+    // word had expired. Only the backlog of a durable subscription has such messages.
+    bool may_have_missed_taker(const std::string& item, Span age, Span lifetime) const;
 
     const std::string& name() const { return name_; }
     const DaemonWatcher& lookout() const { return lookout_; }
@@ -70,6 +73,9 @@ private:
     std::deque<std::string> oldest_first_;
     std::map<std::string, Own> own_;
     Moment forget_at_;
+    // It has heard of every taker whose word has lived since `listening_since_`.
+    Moment listening_since_;
+    std::optional<Moment> listened_at_;
     std::string refusal_;
 };
 

@@ -29,7 +29,8 @@ struct Event {
     bool is_journalled() const { return !is_question && held_by == nullptr; }
     bool is_cancelled_job() const { return held_by != nullptr && held_by->is_cancelled(id); }
     bool is_recalled_job() const { return held_by != nullptr && held_by->is_recalled(id); }
-    // From now, for what must not run twice though this host's clock is days off.
+    // How long from now the journal has to know it. A backlog keeps a message for a week beyond its
+    // lifetime, and this host's clock may be days off.
     std::uint64_t remembered_ms() const;
     // The topic on which its sender has published it.
     std::string acl_topic() const;
@@ -86,7 +87,6 @@ os::ChildOptions child_for(const config::Handler& handler, const std::vector<std
 struct Rule {
     config::Handler handler;
     std::deque<std::shared_ptr<Event>> waiting;
-    std::size_t waiting_bytes = 0;
     std::unique_ptr<duties::Bids> bids;  // with `once`
     bool is_running = false;
     bool is_held = false;        // its file is missing: messages wait, and none is begun

@@ -317,8 +317,7 @@ bool Runner::deny(const Undecided::Entry& entry, const Choice& choice) {
                choice.verdict.is_denied() ? client::StatusCode::permission_denied
                                           : client::StatusCode::unavailable);
     } else {
-        journal_.refuse(event.id, entry.rule->handler.name, unix_ms(),
-                        event.is_kept() ? event.remembered_ms() : event.lifetime_ms);
+        journal_.refuse(event.id, entry.rule->handler.name, unix_ms(), event.remembered_ms());
         event.error = "denied: " + why;
         finish(event, entry.rule);
     }
@@ -392,7 +391,6 @@ bool Runner::is_ready_to_run(Rule& rule, Event& event) {
 }
 
 void Runner::wait_in(Rule& rule, const std::shared_ptr<Event>& event) {
-    rule.waiting_bytes += event->job.input.size();
     // One that was undecided, or has failed, gets its place back.
     rule.waiting.insert(std::ranges::upper_bound(rule.waiting, event->arrived, {}, &Event::arrived),
                         event);
@@ -402,7 +400,6 @@ std::shared_ptr<Event> Runner::take_next(Rule& rule) {
     if (rule.waiting.empty()) return nullptr;
     std::shared_ptr<Event> event = std::move(rule.waiting.front());
     rule.waiting.pop_front();
-    rule.waiting_bytes -= event->job.input.size();
     return event;
 }
 
@@ -449,7 +446,6 @@ bool Runner::is_next_allowed(Rule& rule, const AccessView& view) {
 void Runner::judge_anew(Rule& rule, const std::string& publisher) {
     std::erase_if(rule.waiting, [&](const std::shared_ptr<Event>& event) {
         if (event->publisher != publisher) return false;
-        rule.waiting_bytes -= event->job.input.size();
         undecided_.add({event, holder_of(rule, *event), true});
         return true;
     });
@@ -487,7 +483,6 @@ void Runner::hand_back_recalled(Rule& rule) {
     if (!rule.handler.is_worker()) return;
     std::erase_if(rule.waiting, [&](const std::shared_ptr<Event>& event) {
         if (!event->is_recalled_job()) return false;
-        rule.waiting_bytes -= event->job.input.size();
         event->outcome = platform::HeldJobs::Outcome::not_started;
         finish(*event, &rule);
         retry_in(0ms);  // the next job may have come with the daemon's reply
@@ -530,7 +525,7 @@ void Runner::start(Rule& rule) {
     if (event->is_journalled() && event->is_kept())
         journal_.begin_surely(event->id, rule.handler.name, unix_ms(), event->remembered_ms());
     else if (event->is_journalled())
-        journal_.begin(event->id, rule.handler.name, unix_ms(), event->lifetime_ms);
+        journal_.begin(event->id, rule.handler.name, unix_ms(), event->remembered_ms());
     const auto run = std::make_shared<Run>(rule, event);
     run->schedule_before = system_.schedule();
     rule.loop.begin(unix_ms(), event->is_echo);
@@ -622,8 +617,7 @@ bool Runner::is_pausing(Rule& rule) {
     const std::shared_ptr<Event> next = rule.waiting.front();
     if (next->is_skipped) {
         os::log_warning(rule.handler.name + ": skipped " + next->job.about);
-        journal_.refuse(next->id, rule.handler.name, unix_ms(),
-                        next->is_kept() ? next->remembered_ms() : next->lifetime_ms);
+        journal_.refuse(next->id, rule.handler.name, unix_ms(), next->remembered_ms());
         finish(*take_next(rule), &rule);
         retry_in(0ms);
         return has_news_ = true;
@@ -659,17 +653,27 @@ void Runner::advance_bids(Rule& rule, bool may_start) {
     rule.bids->advance(ids);
 }
 
-// Takes it out if another host runs it. A question is answered by each host that is asked.
+// Takes it out if another host runs it, or may have. A question is answered by each host that is
+// asked.
 bool Runner::is_next_ours(Rule& rule) {
     using Claim = duties::Bids::Verdict;
     if (!rule.bids || rule.waiting.empty() || rule.waiting.front()->is_question) return true;
     const Event& next = *rule.waiting.front();
     if (next.failures > 0) return true;  // this host has taken it before
-    const Claim verdict = rule.bids->claim(next.id, platform::Span(next.lifetime_ms));
-    if (verdict != Claim::theirs) return verdict == Claim::ours;
+    const platform::Span lifetime(next.lifetime_ms);
+    const platform::Span age(platform::wall_ms() - static_cast<std::int64_t>(next.created_ms));
+    if (next.file.empty() && rule.bids->may_have_missed_taker(next.id, age, lifetime)) {
+        ++rule.dropped;
+        denials_.add(next.publisher,
+                     rule.handler.name + ": dropped " + next.job.about +
+                         ": it expired while this host did not listen, so another may have run it",
+                     Clock::now());
+    } else if (const Claim verdict = rule.bids->claim(next.id, lifetime);
+               verdict != Claim::theirs) {
+        return verdict == Claim::ours;
+    }
     // A replay must not depend on the other host's claim, which a ban of that host takes away.
-    journal_.refuse(next.id, rule.handler.name, unix_ms(),
-                    next.is_kept() ? next.remembered_ms() : next.lifetime_ms);
+    journal_.refuse(next.id, rule.handler.name, unix_ms(), next.remembered_ms());
     finish(*take_next(rule), &rule);
     has_news_ = true;
     next_start_ = 0ms;

@@ -68,7 +68,7 @@ Subscriptions::Subscriptions(std::string socket, const std::string& state)
                                       .command = one.value("command", ""),
                                       .former_topic = one.value("former_topic", ""),
                                       .changed_ms = one.value("changed_ms", std::uint64_t{0}),
-                                      .is_replaying = one.value("name", "").empty()});
+                                      .is_replaying = false});
     } catch (const Json::exception&) {  // add() starts each handler where its file came into force
     }
 }
@@ -95,7 +95,8 @@ void Subscriptions::update(std::list<Rule>& rules) {
         if (std::exchange(each.handler, handler.name) != handler.name)
             each.began_ms = is_first ? each.rule->began_ms : waiting_since_ms(*each.rule);
         if (handler.ordered != each.is_ordered) close(each);
-        if (handler.topic != each.topic) follow_topic(each);
+        if (handler.topic != each.topic)
+            follow_topic(each, is_first || !each.rule->waiting.empty());
     }
     for (Rule& rule : rules)
         if (lacks_subscription(rule)) add(rule);
@@ -122,11 +123,18 @@ void Subscriptions::find_handlers(std::list<Rule>& rules) {
                     each.rule = &rule;
 }
 
-// A position is that of one pattern. A new subscription replays what still waits of the former one,
-// and the journal keeps it from repeating a run.
-void Subscriptions::follow_topic(Subscription& subscription) {
-    Rule& rule = *std::exchange(subscription.rule, nullptr);
+// A name has passed the messages of its new pattern that came before the file was read. A new name
+// gets those too, and the journal keeps it from repeating a run. But it has no backlog, so a
+// handler that may have one keeps its name.
+void Subscriptions::follow_topic(Subscription& subscription, bool keeps_name) {
     close(subscription);
+    if (keeps_name) {
+        subscription.former_topic =
+            std::exchange(subscription.topic, subscription.rule->handler.topic);
+        subscription.changed_ms = subscription.rule->began_ms;
+        return;
+    }
+    Rule& rule = *std::exchange(subscription.rule, nullptr);
     Subscription& heir = add(rule);
     heir.former_topic = subscription.topic;
     heir.changed_ms = heir.began_ms;
@@ -135,13 +143,9 @@ void Subscriptions::follow_topic(Subscription& subscription) {
 
 Subscriptions::Subscription& Subscriptions::add(Rule& rule) {
     const config::Handler& handler = rule.handler;
-    const auto durable = std::ranges::count_if(subscriptions_, [](const Subscription& each) {
-        return each.rule != nullptr && !each.name.empty();
-    });
     const std::uint64_t number =
         duties::lot_of(handler.name + handler.topic, std::to_string(rule.began_ms));
-    const std::string name = std::string(api::kHandlersReader) + "." + std::to_string(number);
-    subscriptions_.push_back({.name = static_cast<std::size_t>(durable) < kDurableMax ? name : "",
+    subscriptions_.push_back({.name = api::kHandlerReaderPrefix + std::to_string(number),
                               .handler = handler.name,
                               .topic = handler.topic,
                               .began_ms = rule.began_ms,
@@ -175,7 +179,6 @@ void Subscriptions::advance(bool may_read, const Take& take) {
                 each.rule == nullptr ? release(each) : open(each);
             if (!each.open_at && each.rule != nullptr) read(each, take);
         } catch (const client::Error& error) {
-            if (error.name() == "too_many_readers") each.name.clear();
             close(each);
             each.open_at = Clock::now() + kOpenPause;
             if (each.rule != nullptr)
@@ -198,26 +201,23 @@ void Subscriptions::open(Subscription& subscription) {
         static_cast<std::uint32_t>(std::min<std::uint64_t>(age_ms + kRequestTimeoutMs, UINT32_MAX));
     subscription.is_ordered = subscription.rule->handler.ordered;
     const int ordered = subscription.is_ordered ? 1 : HEARSAY_UNORDERED;
-    if (subscription.name.empty())
-        client.subscribe({subscription.topic}, {nullptr, since_ms, ordered});
-    else
-        client.follow({subscription.topic}, {subscription.name.c_str(), since_ms, ordered, 1});
+    client.follow({subscription.topic}, {subscription.name.c_str(), since_ms, ordered, 1});
     client.set_reconnect();
     subscription.open_at.reset();
     if (const std::string text = platform::uncovered_text(client); !text.empty())
         os::log_warning(text);
 }
 
-// Otherwise the daemon would keep its position for a week. That is all that a refusal costs.
+// Otherwise the daemon would fill its backlog for a week.
 void Subscriptions::release(Subscription& subscription) {
-    if (!subscription.name.empty()) {
-        subscription.client.set_timeout(kRequestTimeoutMs);
-        subscription.client.connect(socket_);
-        const Json request{{"op", "subscribe"},
-                           {"topics", {subscription.topic}},
-                           {"name", subscription.name},
-                           {"keep", 0}};
-        hearsay_request(subscription.client.get(), request.dump().c_str(), nullptr);
+    subscription.client.set_timeout(kRequestTimeoutMs);
+    subscription.client.connect(socket_);
+    try {
+        subscription.client.request(
+            Json{{"op", "unsubscribe"}, {"name", subscription.name}}.dump());
+    } catch (const client::Error& error) {
+        // The daemon may not have noticed yet that the former connection has ended.
+        if (error.code() != HEARSAY_REFUSED || error.name() == "name_taken") throw;
     }
     subscription.open_at.reset();
 }
@@ -229,17 +229,13 @@ void Subscriptions::close(Subscription& subscription) {
     subscription.has_more = false;
 }
 
-// The daemon bounds a durable subscription, which also has to be read to send its confirmations.
-bool Subscriptions::has_room(const Subscription& subscription) const {
-    const Rule* const rule = subscription.rule;
-    return may_read_ && rule != nullptr && !subscription.open_at &&
-           (!subscription.name.empty() ||
-            (rule->waiting.size() < kAheadMax && rule->waiting_bytes < kAheadBytesMax));
+bool Subscriptions::is_readable(const Subscription& subscription) const {
+    return may_read_ && subscription.rule != nullptr && !subscription.open_at;
 }
 
 void Subscriptions::read(Subscription& subscription, const Take& take) const {
     subscription.has_more = true;
-    for (std::size_t i = 0; i < kReadsPerTurn && has_room(subscription); ++i) {
+    for (std::size_t i = 0; i < kReadsPerTurn && is_readable(subscription); ++i) {
         const auto item = subscription.client.next(0);
         subscription.has_more = item.has_value();
         if (!item) return;
@@ -265,13 +261,13 @@ void Subscriptions::confirm(const Rule* rule, const std::string& id) {
 
 void Subscriptions::add_descriptors(std::vector<pollfd>& descriptors) const {
     for (const Subscription& each : subscriptions_)
-        if (has_room(each)) descriptors.push_back({each.client.fd(), POLLIN, 0});
+        if (is_readable(each)) descriptors.push_back({each.client.fd(), POLLIN, 0});
 }
 
 int Subscriptions::wait_ms() const {
     int most = -1;
     for (const Subscription& each : subscriptions_) {
-        if (each.has_more && has_room(each)) return 0;
+        if (each.has_more && is_readable(each)) return 0;
         if (may_read_) most = platform::bounded_wait(each.client, most);
     }
     return most;

@@ -9,22 +9,12 @@
 
 namespace hearsay::handlers {
 
-// Each handler of messages has a subscription of its own, and reads it at its own pace. What it has
-// not got to stays with the daemon, so a slow handler holds up no other.
-//
-// The first kDurableMax subscriptions are durable. After a restart, each further one reads all that
-// is still stored since it began, and the journal keeps it from repeating a run.
+// Each handler of messages has a durable subscription of its own. The daemon sends it a bounded
+// number of unconfirmed messages and keeps the rest, so a slow handler holds up no other.
 //
 // The file "subscriptions" says which handler has which name, and when it began.
 class Subscriptions {
 public:
-    // Half of the names that the daemon allows a user. The others are left to root's own programs.
-    static constexpr std::size_t kDurableMax = 8;
-    // A handler reads as far ahead as the daemon sends a durable subscription without
-    // confirmations.
-    static constexpr std::size_t kAheadMax = 8192;
-    static constexpr std::size_t kAheadBytesMax = std::size_t{16} << 20;
-
     using Take = std::function<void(const hearsay_item&, Rule&)>;
 
     Subscriptions(std::string socket, const std::string& state);
@@ -39,7 +29,7 @@ public:
 
 private:
     struct Subscription {
-        std::string name;  // empty: it is not durable
+        std::string name;
         std::string handler;
         std::string topic;
         std::uint64_t began_ms = 0;
@@ -59,11 +49,11 @@ private:
     void find_handlers(std::list<Rule>& rules);
     bool lacks_subscription(const Rule& rule) const;
     Subscription& add(Rule& rule);
-    void follow_topic(Subscription& subscription);
+    void follow_topic(Subscription& subscription, bool keeps_name);
     void save();
     void open(Subscription& subscription);
     void release(Subscription& subscription);
-    bool has_room(const Subscription& subscription) const;
+    bool is_readable(const Subscription& subscription) const;
     void read(Subscription& subscription, const Take& take) const;
     static void close(Subscription& subscription);
 

@@ -93,7 +93,8 @@ std::vector<AbsentReader> find_absent_readers(Feed& feed) {
         feed.now().wall, [&](uid_t user, const std::string& name, NamedReader& reader) {
             // hearsay-handlers reports its own health, and keeps its place when it has no handler.
             const bool is_named_by_user = reader.saved().keep > NamedReaders::kInventedNameKeep &&
-                                          name != api::kHandlersReader;
+                                          name != api::kHandlersReader &&
+                                          !NamedReaders::is_of_handler(name);
             AbsentReader found{user, name, reader.patterns};
             // While the host catches up, the neighbours may still bring back what looks lost.
             const bool lacks_any =

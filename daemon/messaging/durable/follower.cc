@@ -63,7 +63,7 @@ void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
 std::optional<ApiError> refuse_dropping(const NamedReader& reader, const std::string& name,
                                         const std::vector<std::string>& patterns,
                                         std::optional<Duration> keep) {
-    const bool is_of_handlers = name.substr(0, name.find('.')) == api::kHandlersReader;
+    const bool is_of_handlers = name == api::kHandlersReader || NamedReaders::is_of_handler(name);
     if (!reader.has_patterns || is_of_handlers ||
         keep.value_or(reader.saved().keep) <= NamedReaders::kInventedNameKeep)
         return std::nullopt;
@@ -154,6 +154,9 @@ std::optional<ApiError> Follower::begin(const std::vector<std::string>& patterns
         problem.message = "\"since\" must not be negative";
     if (is_on())
         problem.message = R"("since" and "name" belong to the first subscribe of a connection)";
+    if (NamedReaders::is_of_handler(options.name.value_or("")) &&
+        !program_.may(ApiRight::report, "handlers"))
+        problem = {"bad_name", "names that begin with `handlers.` are for hearsay-handlers"};
     if (problem.message.empty() && options.name)
         named_ = feed_.readers().enter(program_.user(), *options.name, feed_.now().wall, problem,
                                        program_.may(ApiRight::crowd, ""));

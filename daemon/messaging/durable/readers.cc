@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/clients.h"
 #include "base/byte_io.h"
 #include "base/insist.h"
 #include "daemon/messaging/port/unset_clock.h"
@@ -100,6 +101,10 @@ bool NamedReaders::is_valid_name(std::string_view name) {
            std::all_of(name.begin(), name.end(), is_good);
 }
 
+bool NamedReaders::is_of_handler(std::string_view name) {
+    return name.starts_with(api::kHandlerReaderPrefix);
+}
+
 NamedReader* NamedReaders::find(uid_t user, const std::string& name) {
     const auto found = readers_.find({user, name});
     return found == readers_.end() ? nullptr : &found->second;
@@ -120,14 +125,12 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
         return nullptr;
     }
     if (known != nullptr) return known;
-    const auto own = std::count_if(readers_.begin(), readers_.end(),
-                                   [&](const auto& entry) { return entry.first.first == user; });
-    const bool has_share = static_cast<std::size_t>(own) >= kShareMax;
-    if ((has_share && !make_room(user)) ||
-        (readers_.size() >= kCountMax &&
-         !make_room(may_crowd ? std::nullopt : std::optional(user)))) {
+    if (!make_room_for({user, name}, may_crowd)) {
         why = {"too_many_readers",
-               "too many durable subscriptions are open: at most 16 for each user and 64 in all"};
+               is_of_handler(name)
+                   ? "a host has at most 256 handlers of messages"
+                   : "too many durable subscriptions are open: at most 16 for each user and 64 in "
+                     "all"};
         return nullptr;
     }
     NamedReader& reader = readers_[{user, name}];
@@ -155,7 +158,24 @@ bool NamedReaders::may_have_lost(Duration keep, WallTime now) const {
            now.ms < loss->second.saved().used.ms + in_ms(keep) + kTimeToComeBackMs;
 }
 
-bool NamedReaders::make_room(std::optional<uid_t> user) {
+bool NamedReaders::make_room_for(const ReaderName& name, bool may_crowd) {
+    const Chooses is_alike = [&](const ReaderName& other) {
+        return is_of_handler(other.second) == is_of_handler(name.second);
+    };
+    if (is_of_handler(name.second)) return count(is_alike) < kHandlersMax || evict_one(is_alike);
+    const Chooses is_own = [&](const ReaderName& other) {
+        return other.first == name.first && is_alike(other);
+    };
+    return (count(is_own) < kShareMax || evict_one(is_own)) &&
+           (count(is_alike) < kCountMax || evict_one(may_crowd ? is_alike : is_own));
+}
+
+std::size_t NamedReaders::count(const Chooses& chooses) const {
+    return static_cast<std::size_t>(
+        std::ranges::count_if(readers_, [&](const auto& entry) { return chooses(entry.first); }));
+}
+
+bool NamedReaders::evict_one(const Chooses& chooses) {
     const auto end_of = [](const NamedReader& reader) {
         return std::pair(!reader.backlog.is_empty(),
                          reader.saved().used.ms + in_ms(reader.saved().keep));
@@ -163,7 +183,7 @@ bool NamedReaders::make_room(std::optional<uid_t> user) {
     auto oldest = readers_.end();
     for (auto entry = readers_.begin(); entry != readers_.end(); ++entry) {
         const NamedReader& reader = entry->second;
-        if (reader.is_read() || (user && entry->first.first != *user)) continue;
+        if (reader.is_read() || !chooses(entry->first)) continue;
         if (oldest == readers_.end() || end_of(reader) < end_of(oldest->second)) oldest = entry;
     }
     if (oldest == readers_.end()) return false;
@@ -262,7 +282,7 @@ NamedReader* NamedReaders::merge_place(const ReaderName& name, ByteView place, W
         }
     }
     if (known != nullptr || !is_whole || !may_have_lost(stored.keep, now) ||
-        readers_.size() >= kCountMax)
+        readers_.size() >= kCountMax + kHandlersMax)
         return known;
     NamedReader& found = readers_[name];
     found.saved() = std::move(stored);
@@ -276,7 +296,7 @@ bool NamedReaders::decode(ByteView content, WallTime now) {
     readers_.clear();
     ByteReader reader(content);
     const std::uint16_t count = reader.u16();
-    bool is_good = reader.ok() && count <= kCountMax;
+    bool is_good = reader.ok() && count <= kCountMax + kHandlersMax;
     for (std::uint16_t i = 0; i < count && is_good; ++i) {
         const uid_t user = reader.u32();
         const std::string name(text_of(reader.bytes(reader.u8())));

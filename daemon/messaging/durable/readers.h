@@ -22,10 +22,12 @@ namespace hearsay::host {
 //
 // Bounds: kCountMax names and kShareMax of one user, of which the one that would expire first
 // leaves for a new one; a place that nobody reads is kept for kKeep, or less if its reader said so.
+// The names of handlers are counted apart, up to kHandlersMax, and make room only for each other.
 class NamedReaders {
 public:
     static constexpr std::size_t kCountMax = 64;
     static constexpr std::size_t kShareMax = 16;
+    static constexpr std::size_t kHandlersMax = 256;
     // Names that had to leave, remembered so that they get a gap if they return.
     static constexpr std::size_t kEvictedMax = 1024;
     static constexpr std::size_t kNameSizeMax = 64;
@@ -38,6 +40,7 @@ public:
     static constexpr uid_t kUserOfLoss = static_cast<uid_t>(-1);
 
     static bool is_valid_name(std::string_view name);
+    static bool is_of_handler(std::string_view name);
 
     // For somebody who begins to read: NamedReader::resume() follows. nullptr: `why` says why not.
     // Unless it `may_crowd`, only a place of the same user makes room.
@@ -88,8 +91,10 @@ public:
 
 private:
     void forget_old(WallTime now);
-    // Of that user, if it is given.
-    bool make_room(std::optional<uid_t> user);
+    using Chooses = std::function<bool(const ReaderName&)>;
+    bool make_room_for(const ReaderName& name, bool may_crowd);
+    std::size_t count(const Chooses& chooses) const;
+    bool evict_one(const Chooses& chooses);
 
     std::map<std::pair<uid_t, std::string>, NamedReader> readers_;
     std::deque<std::pair<uid_t, std::string>> evicted_;

@@ -126,6 +126,7 @@ class AllowLists(Case):
                           self.code(WIDE, "subscribe", topics=["jobs"], name="r0")],
                          ["not_yours", "forbidden", "forbidden", "too_many_readers"])
         self.assertNotEqual(self.code(WIDE, "confirm", message=job, name="r0"), "ok")
+        self.assertEqual(self.code(FREE, "subscribe", topics=["jobs"], name="handlers.1"), "bad_name")
         with api_as(WIDE, self.host) as own:
             own.call("subscribe", topics=["jobs"], group="mine-1", since=60)
             own.call("confirm", message=own.next_event("message")[0]["id"])

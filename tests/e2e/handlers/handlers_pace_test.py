@@ -1,8 +1,10 @@
 """Each handler reads at its own pace, and a message is done only when its command has succeeded."""
 import json
 import re
+import time
 import unittest
 
+from support import backlogs
 from support.bursts import publish_numbers
 from support.handlers import HandlersCase
 from support.routes import await_route
@@ -22,6 +24,16 @@ def open_gate(handlers):
 
 def await_subscriptions(host, count):
     eventually(lambda: host.call("status")["api"]["subscribers"] == count, f"{count} subscriptions")
+
+
+def publish_by_default(host, number):
+    """With the default lifetime."""
+    backlogs.publish_numbers(host, [number], topic="t")
+
+
+def await_backlogs(host, count):
+    eventually(lambda: sum("backlog" in one for one in host.call("clients", local=True)["hosts"][0]["clients"]) == count,
+               f"{count} backlogs")
 
 
 class Bursts(HandlersCase):
@@ -48,8 +60,12 @@ class Bursts(HandlersCase):
 
 
 class Positions(HandlersCase):
-    def test_more_handlers_than_names_each_get_every_message_once_over_a_restart(self):
-        a, handlers = self.alone()
+    def alone_with_short_lifetime(self):
+        a, = self.network_of("alpha", config=backlogs.SHORT_LIFETIME)
+        return a, self.handlers_at(a)
+
+    def test_more_handlers_than_a_user_has_names_each_get_every_message_once_over_a_restart(self):
+        a, handlers = self.alone_with_short_lifetime()
         names = [f"h{number}" for number in range(18)]
         for name in names:
             handlers.write(name, NUMBER + f"echo {name} $n >> $OUT", "ordered = false" if name == "h1" else "")
@@ -57,7 +73,8 @@ class Positions(HandlersCase):
         publish_numbers(a, [1])
         eventually(lambda: [one["runs"] for one in handlers.status().values()] == [1] * len(names), "the first runs")
         handlers.stop()
-        publish_numbers(a, [2])
+        publish_by_default(a, 2)
+        await_backlogs(a, len(names))
         handlers.start()
         eventually(lambda: all(2 in runs_of(handlers, name) for name in names), "the second runs")
         self.assertEqual([runs_of(handlers, name) for name in names], [[1, 2]] * len(names))
@@ -81,6 +98,51 @@ class Positions(HandlersCase):
 
     def test_a_pattern_that_was_widened_meanwhile_keeps_what_waits(self):
         self.restart_after(lambda handlers: handlers.write("job", NUMBER + "echo $n >> $OUT", topic="t*"))
+
+    def test_a_backlog_outlasts_a_change_of_the_pattern(self):
+        a, handlers = self.alone_with_short_lifetime()
+        handlers.write("job", NUMBER + "echo $n >> $OUT")
+        handlers.start().stop()
+        publish_by_default(a, 1)
+        await_backlogs(a, 1)
+        handlers.write("job", NUMBER + "echo $n >> $OUT", topic="t*")
+        handlers.start()
+        eventually(lambda: handlers.lines() == ["1"], "the run")
+
+    def test_an_interrupted_run_starts_again_after_its_default_lifetime(self):
+        a, handlers = self.alone_with_short_lifetime()
+        handlers.write("job", NUMBER + "echo $n >> $OUT; [ -e $OUT.gate ] || sleep 60", "again = true")
+        handlers.start()
+        publish_by_default(a, 1)
+        eventually(handlers.lines, "the first run")
+        handlers.stop()
+        await_backlogs(a, 1)
+        time.sleep(1)  # the lifetime, counted from the start of the run
+        open_gate(handlers)
+        handlers.start()
+        eventually(lambda: handlers.lines() == ["1", "1"], "the second run")
+
+    def test_once_does_not_run_from_a_backlog_what_another_host_may_have_run(self):
+        a, b = self.network_of("alpha", "beta", config=backlogs.SHORT_LIFETIME)
+        present, away = self.handlers_at(a), self.handlers_at(b)
+        for handlers in (present, away):
+            handlers.write("job", NUMBER + "echo $n >> $OUT", "once = true")
+            handlers.start()
+            await_subscriptions(handlers.daemon, 2)  # its messages, and the bids
+        away.stop()
+        with b.api() as api:
+            api.call("subscribe", topics=["duty/*"])
+            api.call("publish", b"1\n", topic="t")
+            while b"takes" not in (word := api.next_event("message"))[1]:
+                pass
+        eventually(present.lines, "the run")
+        time.sleep(word[0]["lifetime"] + 1)
+        present.stop()
+        away.start()
+        publish_numbers(b, [2])
+        eventually(away.lines, "a run on the host that was away")
+        self.assertEqual((present.lines(), away.lines()), (["1"], ["2"]))
+        self.assertIn("another may have run it", away.log)
 
     def test_a_new_table_above_a_handler_does_not_take_its_position(self):
         def insert(handlers):
@@ -110,8 +172,7 @@ class Positions(HandlersCase):
         name = json.loads(record.read_text())[0]["name"]
         handlers.write("job", "true", topic="u")
         eventually(lambda: name not in record.read_text(), "the old name to be released")
-        publish_numbers(a, [1])
-        self.assertEqual(a.command("subscribe", "t", f"--follow={name}", "--timeout", "500ms").stdout, "")
+        self.assertIn("no durable subscription", a.command("unsubscribe", name).stderr)
 
 
 class Failures(HandlersCase):

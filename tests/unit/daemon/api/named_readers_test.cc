@@ -171,6 +171,20 @@ TEST_CASE("names are bounded: who was away longest leaves, and nobody who reads"
     CHECK(read(998, "y") == nullptr);
 }
 
+TEST_CASE("the names of handlers have a limit of their own, and are all read back") {
+    NamedReaders readers;
+    ApiError why;
+    const auto add = [&](const std::string& name) { return readers.enter(0, name, {1}, why); };
+    for (std::size_t i = 0; i < NamedReaders::kShareMax; ++i) add("r" + std::to_string(i));
+    for (std::size_t i = 0; i < NamedReaders::kHandlersMax; ++i)
+        add("handlers." + std::to_string(i))->resume(true);
+    CHECK(add("handlers.more") == nullptr);
+    CHECK(add("other") != nullptr);
+    NamedReaders restored;
+    REQUIRE(restored.decode(readers.encode({1}), {1}));
+    CHECK(restored.size() == NamedReaders::kShareMax + NamedReaders::kHandlersMax);
+}
+
 TEST_CASE("a place that nobody reads is kept for a while, in which the daemon runs") {
     Fixture f;
     NamedReaders& readers = f.hub.feed().readers();
