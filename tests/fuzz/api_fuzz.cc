@@ -105,7 +105,7 @@ void serve_channels(std::string_view input) {
             conversation.resume();
         }
     }
-    INSIST(hub.channels_of(0) == 0 && hub.feed().live().empty() && hub.feed().polled().empty());
+    INSIST(hub.channels_of(0) == 0 && hub.feed().polled().empty());
 }
 
 }  // namespace

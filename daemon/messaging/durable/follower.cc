@@ -13,6 +13,8 @@ namespace {
 // Of one turn, shared by all who read: about a quarter of a millisecond each.
 constexpr std::size_t kBytesPerTurn = std::size_t{256} << 10;
 constexpr std::size_t kLooksPerTurn = 2048;
+// For so long after its request, batches that wait for their order count as part of a replay.
+constexpr Duration kHoldMax = std::chrono::seconds(10);
 constexpr Duration kAllThereIs = std::chrono::milliseconds(gossip::KeptMessage::kLifetimeMsMax);
 
 Duration age_of(WallTime time, Now now) {
@@ -371,6 +373,14 @@ bool Follower::has_room_to_follow() const {
 }
 
 bool Follower::is_replaying() {
+    // Each batch enters both logs, so the ordered one is shorter while batches are held back.
+    if (cursor_ && order_ && named_ == nullptr && !reads_only_new_ &&
+        feed_.now().monotonic < cursor_->reach.asked_at + kHoldMax &&
+        feed_.node().begin_replay({.in_order = true}).position() <
+            feed_.node().begin_replay({}).position()) {
+        end_when_fetched_ = {.in_order = true};
+        return true;
+    }
     if (end_when_fetched_) {
         if (feed_.node().is_looking_back()) return true;
         replay_end_ = feed_.node().begin_replay(*std::exchange(end_when_fetched_, {})).position();
@@ -395,7 +405,8 @@ void Follower::follow() {
     if (!cursor_) return;
     const std::size_t count = shares_turns_ ? feed_.follower_count() : 1;
     read(1 + kLooksPerTurn / count, program_.queued() + kBytesPerTurn / count);
-    join_tail();
+    // The Tail does not wait for history that is being fetched.
+    if (reads_only_new_) join_tail();
 }
 
 void Follower::follow(std::size_t looks) {

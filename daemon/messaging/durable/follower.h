@@ -28,8 +28,8 @@ struct FollowOptions {
 // Reads a subscriber's messages from the node's chunk store, at its own pace: so there is no seam
 // between old and new, and the store is its queue.
 //
-// One without a name shares the Tail, and has a cursor of its own only while it is behind: at
-// first, when it has had no room, and after a gap.
+// A channel without a name shares the Tail, and so does a connection that reads only new messages.
+// It has a cursor of its own only while it is behind: at first, without room, and after a gap.
 class Follower {
 public:
     // `topics` are those of the subscriber, and outlive this. `number` is for TopicIndex.

@@ -450,6 +450,7 @@ class Synced(RunCase):
         keep(a, b"job")
         a.stop()
         (a.state / "readers").write_bytes(b"")
+        (a.state / "backlogs.db").unlink()  # it has the positions too
         for name in ("early", "late"):
             with a.start().api() as api:
                 api.call("subscribe", topics=["t"], name=name)

@@ -95,6 +95,7 @@ TEST_CASE("a configuration far from the defaults is shown and loaded back", "[co
     config.wire = {{"other", "flatbuffers"}, {"/usr/lib/other.so"}, 1452};
     config.api = {"/tmp/a", "", {"alice", "@wheel"}, {"bob"}, {}, {}, {}, {}, 1, 64 << 10};
     config.api.memory = 64 << 20;
+    config.api.backlog = 1 << 20;
     config.api.runners = {"@sudo"};
     config.api.keepers = {"root"};
     config.api.topics = {{"db/*", {"postgres"}, {"@deploy", "ann"}}, {"a\"b", {}, {"bob"}}};

@@ -186,7 +186,6 @@ TEST_CASE("channels that have caught up or have no room are not looked at", "[ch
     f.run();
     CHECK(f.count(7, "message") == 2);
     CHECK(f.hub.feed().polled().empty());
-    CHECK(f.hub.feed().live().empty());
     f.deliver("room/8", "x");
     f.run();
     CHECK(f.count(8, "message") == 1);

@@ -200,7 +200,8 @@ TEST_CASE("members, links, events and messages carry the label that tells names 
     f.ask(R"({"op":"subscribe","topics":["*"]})");
     gossip::Delivery from = delivery("t", "");
     from.publisher = f.id(1);
-    f.arrive(from);
+    f.target.store(from);
+    f.conversation->follower().follow();
     const Json message = Json::parse(f.take());
     CHECK(message["name"] == "beta");
     CHECK(message["label"] == label);
@@ -230,8 +231,8 @@ TEST_CASE("a duplicate name has its labels although names were copied a moment a
 
 TEST_CASE("topics are listed with their messages and bytes") {
     Fixture f;
-    f.arrive(delivery("t", "abc"));
-    f.arrive(delivery("t", "de"));
+    f.hub.handle_delivery(delivery("t", "abc"));
+    f.hub.handle_delivery(delivery("t", "de"));
     const Json topic = f.ask(R"({"op":"topics"})")["topics"][0];
     CHECK(topic["messages"] == 2);
     CHECK(topic["bytes"] == 5);
