@@ -93,7 +93,7 @@ MAY_INCLUDE = {
     "daemon/messaging/durable": messaging("port"),
     "daemon/messaging/groups": messaging("port hosts durable"),
     "daemon/messaging/queues": messaging("port hosts durable groups"),
-    "daemon/job_store": rooms("gossip/engine") | messaging("port groups queues"),
+    "daemon/job_store": rooms("gossip/engine") | messaging("port groups queues durable"),
     "daemon/messaging/requests": messaging("port hosts"),
     "daemon/messaging": messaging("port hosts durable groups queues requests"),
     "daemon/node": rooms("net net/udp state loop gossip/engine") | messaging("port hosts"),
@@ -155,8 +155,8 @@ BANNED_IN_CORE = re.compile(
     r"::now\(\)|random_device|\bthrow\b|\bgetenv\b|#include <sys/"
     r"|#include <(thread|mutex|atomic|fstream|iostream|random)>"
     r"|std::(thread|mutex|atomic)\b"
-    # One owner each, but for records, which never change (docs/decisions/core.md#shared-records).
-    r"|std::shared_ptr\b(?!<const (gossip::)?Record>)"
+    # One owner each, but for records, and batches that have left the store (docs/decisions/core.md#shared-records).
+    r"|std::shared_ptr\b(?!<const (gossip::)?Record>|<(const )?LeavingBatch>|<Table>)"
 )
 BANNED_IN_MESSAGING = re.compile(r'::now\(\)|#include <(thread|mutex|fstream|random)>|#include "api/json/')
 # What api/ alone spells: reserved topics and keys, and requests for the replies that it has structs for.

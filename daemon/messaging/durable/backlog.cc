@@ -186,6 +186,8 @@ BacklogTotals Backlog::totals() const {
         if (row.gap.reason != gossip::ReplayGap::never_came) all.dropped += row.gap.missed;
         if (all.oldest_ms == 0) all.oldest_ms = row.created_ms;
     }
+    // A program has been told of them all, although it may have ended before it read that.
+    if (!sent_gaps_.empty() && !has_unread()) all.dropped = 0;
     return all;
 }
 
