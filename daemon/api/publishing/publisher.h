@@ -131,8 +131,8 @@ private:
     std::optional<ApiError> begin_for_one(const SendRequest& request);
     void ask_one();
     void set_headers(const Bytes& headers);
-    // False: the payload in hand is taken up again when its stamp is known.
     void skip_payload();  // of a dry run
+    // False: the payload in hand is taken up again when its stamp is known.
     bool stamp_payload();
     void seal_payload();
     // False: no room, to be tried again.
