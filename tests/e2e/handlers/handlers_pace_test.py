@@ -32,8 +32,9 @@ def publish_by_default(host, number):
 
 
 def await_backlogs(host, count):
-    eventually(lambda: sum("backlog" in one for one in host.call("clients", local=True)["hosts"][0]["clients"]) == count,
-               f"{count} backlogs")
+    def listed():
+        return host.call("clients", local=True)["hosts"][0]["clients"]
+    eventually(lambda: sum("backlog" in one for one in listed()) == count, f"{count} backlogs")
 
 
 class Bursts(HandlersCase):
