@@ -86,9 +86,9 @@ void build(CLI::App& app, Globals& globals) {
     add_ping(app, globals);
     add_tags(app, globals);
     add_top(app, globals);
-    add_clients(app, globals);
     add_publish(app, globals);
     add_subscribe(app, globals);
+    add_clients(app, globals);
     add_enqueue(app, globals);
     add_queue(app, globals);
     add_groups(app, globals);

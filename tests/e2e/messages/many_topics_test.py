@@ -84,9 +84,9 @@ class ManyTopics(Case):
                 beta.stop(end)
                 come_back(beta, alpha)
             api = self.reader(beta, name="jobs")
-            if end == signal.SIGKILL:
-                self.assertEqual(api.read_event()[0].get("reason"), "restarted")
             self.assertCountEqual(read(api, count - at - 1), got[at + 1:])
+            if end == signal.SIGKILL:  # the clean stop has written the messages, so they precede the gap
+                self.assertEqual(api.read_event()[0].get("reason"), "restarted")
         self.assertTrue(api.is_silent(0.3))
 
     def test_who_has_confirmed_all_is_told_of_no_gap_after_a_restart(self):
