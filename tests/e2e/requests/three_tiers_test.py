@@ -116,8 +116,9 @@ class ThreeTiers(Case):
                     bool(firing), '"no_responder"' in json.dumps(webs[3].state()["programs"])]
         self.assertEqual(named(), [False] * 3)
         services[d, "pay"].stop()
-        for index, where in enumerate(("check", "the alert", "the console")):
-            eventually(lambda at=index: time.sleep(0.5) or named()[at], f"{where} to name it", 30 if index == 0 else 10)
+        stopped = time.monotonic()
+        eventually(lambda: time.sleep(0.5) or all(named()), "check, the alert and the console to name it", 30)
+        print(f"check, the alert and the console have named it after {time.monotonic() - stopped:.0f} s")
         self.service(d, "pay")
         eventually(lambda: time.sleep(0.5) or not any(named()), "all three to end")
         self.let_calls_pass(load)
