@@ -22,6 +22,8 @@ constexpr std::chrono::milliseconds kOpenPause{500};
 // a subscription asks for this much more.
 constexpr std::uint64_t kRequestTimeoutMs = 1000;
 constexpr std::size_t kReadsPerTurn = 256;
+// As long as the daemon keeps a name that nobody reads.
+constexpr std::chrono::milliseconds kParkedFor = std::chrono::hours(24 * 7);
 
 bool subscribes(const Rule& rule) {
     return !rule.is_removed && !rule.handler.is_worker() && !rule.handler.takes_orders;
@@ -96,10 +98,13 @@ void Subscriptions::update(std::list<Rule>& rules) {
             each.began_ms = is_first ? each.rule->began_ms : waiting_since_ms(*each.rule);
         if (handler.ordered != each.is_ordered) close(each);
         if (handler.topic != each.topic)
-            follow_topic(each, is_first || !each.rule->waiting.empty());
+            follow_topic(each, is_first ? config::globs_overlap(handler.topic, each.topic)
+                                        : !each.rule->waiting.empty());
     }
     for (Rule& rule : rules)
-        if (lacks_subscription(rule)) add(rule);
+        if (lacks_subscription(rule) && !resume_parked(rule)) add(rule);
+    for (Subscription& each : subscriptions_)
+        if (is_first && each.rule == nullptr && each.name != api::kHandlersReader) park(each);
     save();
 }
 
@@ -118,7 +123,7 @@ void Subscriptions::find_handlers(std::list<Rule>& rules) {
     for (int wanted = 6; wanted >= 3; --wanted)
         for (Subscription& each : subscriptions_)
             for (Rule& rule : rules)
-                if (each.rule == nullptr && likeness(each, rule) == wanted &&
+                if (each.rule == nullptr && !each.is_parked() && likeness(each, rule) == wanted &&
                     lacks_subscription(rule))
                     each.rule = &rule;
 }
@@ -135,10 +140,40 @@ void Subscriptions::follow_topic(Subscription& subscription, bool keeps_name) {
         return;
     }
     Rule& rule = *std::exchange(subscription.rule, nullptr);
+    if (resume_parked(rule)) return;
     Subscription& heir = add(rule);
     heir.former_topic = subscription.topic;
     heir.changed_ms = heir.began_ms;
     heir.began_ms = std::min(heir.began_ms, subscription.began_ms);
+}
+
+// A name that has no handler at a start may have a backlog, and the cause may be a typo.
+void Subscriptions::park(Subscription& subscription) {
+    if (!subscription.is_parked()) {
+        subscription.former_topic = subscription.topic;
+        subscription.changed_ms = unix_ms();
+        os::log_warning(subscription.handler + " no longer reads " + subscription.topic +
+                        "; its messages are kept for a week in case it does again, unless this "
+                        "service's user runs `hearsay unsubscribe " +
+                        subscription.name + " --yes`");
+    }
+    const std::chrono::milliseconds age(std::max(unix_ms(), subscription.changed_ms) -
+                                        subscription.changed_ms);
+    subscription.open_at = Clock::now() + kParkedFor - age;
+}
+
+bool Subscriptions::resume_parked(Rule& rule) {
+    const auto parked = std::ranges::find_if(subscriptions_, [&](const Subscription& each) {
+        return each.is_parked() && each.topic == rule.handler.topic &&
+               (each.handler == rule.handler.name || each.command == command_of(rule));
+    });
+    if (parked == subscriptions_.end()) return false;
+    if (std::exchange(parked->handler, rule.handler.name) != rule.handler.name)
+        parked->began_ms = rule.began_ms;
+    parked->former_topic.clear();
+    parked->rule = &rule;
+    parked->open_at = Clock::now();
+    return true;
 }
 
 Subscriptions::Subscription& Subscriptions::add(Rule& rule) {

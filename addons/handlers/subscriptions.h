@@ -37,19 +37,25 @@ private:
         // The handler's pattern until `changed_ms`, which decides about the messages before then.
         std::string former_topic = {};
         std::uint64_t changed_ms = 0;
-        Rule* rule = nullptr;  // null: its handler has gone, and its name is to be released
+        Rule* rule =
+            nullptr;  // null: its handler has gone, and its name is parked or to be released
         client::Client client = {};
         std::optional<Clock::time_point> open_at = Clock::now();  // none: it is open
         bool is_ordered = true;
         bool is_replaying = true;  // it has no stored position, and has had no message yet
         bool has_more = false;     // which would not wake poll()
         std::string problem = {};  // that was logged last
+
+        // Then `changed_ms` says since when.
+        bool is_parked() const { return former_topic == topic; }
     };
 
     void find_handlers(std::list<Rule>& rules);
     bool lacks_subscription(const Rule& rule) const;
     Subscription& add(Rule& rule);
     void follow_topic(Subscription& subscription, bool keeps_name);
+    static void park(Subscription& subscription);
+    bool resume_parked(Rule& rule);
     void save();
     void open(Subscription& subscription);
     void release(Subscription& subscription);

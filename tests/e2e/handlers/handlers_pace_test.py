@@ -110,6 +110,28 @@ class Positions(HandlersCase):
         handlers.start()
         eventually(lambda: handlers.lines() == ["1"], "the run")
 
+    def test_a_backlog_outlasts_a_start_with_a_mistyped_topic_or_without_the_file(self):
+        a, handlers = self.alone_with_short_lifetime()
+        job = NUMBER + "echo $n >> $OUT"
+        handlers.write("job", job)
+        handlers.start().stop()
+        mistakes = (lambda: handlers.write("job", job, topic="tt"), (handlers.files / "job.toml").unlink)
+        for number, mistake in enumerate(mistakes):
+            publish_by_default(a, number)
+            await_backlogs(a, 1)
+            mistake()
+            handlers.begin()
+            eventually(lambda n=number: handlers.log.count("no longer reads t;") > n, "the warning")
+            if number == 0:
+                handlers.stop()
+            handlers.write("job", job)
+            if number == 0:
+                handlers.begin()
+            eventually(lambda n=number: str(n) in handlers.lines(), "the run")
+            await_backlogs(a, 0)
+            handlers.stop()
+        self.assertEqual(handlers.lines(), ["0", "1"])
+
     def test_an_interrupted_run_starts_again_after_its_default_lifetime(self):
         a, handlers = self.alone_with_short_lifetime()
         handlers.write("job", NUMBER + "echo $n >> $OUT; [ -e $OUT.gate ] || sleep 60", "again = true")
