@@ -195,6 +195,11 @@ void apply_and_report(const Globals& globals, const ApplyOptions& options) {
 
 Json create_from_plan(Visit& visit, const std::string& name, const config::NetworkPlan& plan,
                       const std::string& file, std::string& queue_problems) {
+    if (!plan.network.empty() && plan.network != name)
+        stop_with(
+            {{file, 0, 0, "",
+              "describes the network " + config::in_quotes(plan.network) +
+                  ". If it is meant for this one, write: network = " + config::in_quotes(name)}});
     const NetworkDifference difference = difference_between({}, plan, file, false);
     if (!difference.problems.empty()) stop_with(difference.problems);
     // A network that is created with a plan admits only its keys, so without any it would admit

@@ -49,6 +49,16 @@ std::string acl_target(const std::string& subject) {
     return answered ? "ACL on answering " + std::string(*answered) : "ACL " + subject;
 }
 
+// Returns the pattern as a person writes it, without the prefix of a restriction or of `answer`.
+std::string written_pattern(const std::string& subject) {
+    if (const auto limit = config::role_limit_in(subject)) return std::string(limit->pattern);
+    return std::string(config::answered_pattern_in(subject).value_or(subject));
+}
+
+bool topics_overlap(const api::Texts& patterns, const api::Texts& others) {
+    return std::ranges::find_first_of(patterns, others, config::globs_overlap) != patterns.end();
+}
+
 bool is_restricted(const AclRoles& acls, std::string_view role) {
     const std::string prefix = config::acl_subject({role, ""});
     const auto first = acls.lower_bound(prefix);
@@ -163,10 +173,13 @@ private:
             return;
         if (key == current_.self)
             return refuse(ban.line, "this would ban the host that applies it");
+        if (!is_known && !ban.name.empty() && !hosts_called(ban.name).empty())
+            return refuse(ban.line, "no known host has this key, and " + ban.name +
+                                        " has another one; correct the key, or remove the name");
         roles_after_.erase(key);
         result_.changes.push_back({"ban", host_target(is_known ? known->second->name : "", key),
-                                   std::string(is_known ? "" : "no known host has this key; ") +
-                                       "existing tokens admit no more hosts"});
+                                   "existing tokens admit no more hosts",
+                                   is_known ? "" : "no known host has this key"});
         result_.access.push_back({ban.line, {{"member", key}, {"banned", true}}});
     }
 
@@ -232,7 +245,8 @@ private:
             const auto known = extra.extract(acl.subject);
             if (known && known.mapped() == acl.roles) continue;
             const auto limit = config::role_limit_in(acl.subject);
-            if (const std::string doubt = config::pattern_warning(acl.subject); !doubt.empty())
+            const std::string doubt = config::pattern_warning(written_pattern(acl.subject));
+            if (!doubt.empty())
                 refuse(acl.line, "the ACL would not cover the topics that it seems to: " + doubt);
             acls_after_[acl.subject] = acl.roles;
             if (!known && acls_after_.size() > kNetworkAclsMax)
@@ -300,18 +314,24 @@ private:
                 missing.push_back(&wanted);
         }
         std::size_t count = current_.queues.size();
+        std::vector<const api::Queue*> staying;  // although the file lacks them
         // Programs create temporary queues and those of Celery as they need them.
         for (const auto& [name, queue] : extra)
             if (queue->expires == Duration{} && !is_celery_queue(*queue) && prune_queue(*queue))
                 --count;
+            else
+                staying.push_back(queue);
         for (const Plan::Queue* const wanted : missing) {
             if (++count > kNetworkQueuesMax)
                 refuse(wanted->line, "a network has at most 72 queues");
             check_patterns(wanted->topics, wanted->topics, wanted->line);
-            result_.changes.push_back(
-                {"create", "queue " + wanted->name,
-                 all_of(wanted->topics) +
-                     config::options_for(api::changes_between({}, wanted->settings))});
+            Change creation{"create", "queue " + wanted->name,
+                            all_of(wanted->topics) +
+                                config::options_for(api::changes_between({}, wanted->settings))};
+            for (const api::Queue* const other : staying)
+                if (topics_overlap(wanted->topics, other->topics))
+                    creation.risk = "the queue " + other->name + " would get the same jobs";
+            result_.changes.push_back(std::move(creation));
             add_queue_step(wanted->name, wanted->line,
                            [wanted](Visit& visit) { create_saved_queue(visit, *wanted); });
         }
@@ -358,20 +378,24 @@ private:
         for (const api::QueueSetting& setting : api::kQueueSettings) {
             if (!changes.contains(setting.name)) continue;
             const std::uint64_t value = changes.at(setting.name), was = setting.get(queue);
-            if (setting.version == nullptr && value < was)
+            const bool is_final = setting.version == nullptr;
+            if (is_final && value < was)
                 refuse(wanted.line, "this queue is " + std::string(setting.name) +
                                         ", which cannot be undone; write that into its table");
             if (!is_made(setting.name,
                          {"set", target,
                           setting.name + (" = " + config::format_setting(setting, value)) +
-                              " (was " + config::format_setting(setting, was) + ")"}))
+                              " (was " + config::format_setting(setting, was) + ")",
+                          is_final ? "it cannot be undone" : ""}))
                 changes.erase(setting.name);
         }
         Json request = queue_request(queue.name, changes);
         compare_topics(queue, wanted, request);
         if (request.size() > 1) ask("queue.set", request);
+        const char* const risk =
+            wanted.given.contains("paused") ? "" : "the file does not say `paused = false`";
         if (queue.is_paused != wanted.is_paused &&
-            is_made("paused", {wanted.is_paused ? "pause" : "resume", target, ""}))
+            is_made("paused", {wanted.is_paused ? "pause" : "resume", target, "", risk}))
             ask(wanted.is_paused ? "queue.pause" : "queue.resume", {{"queue", queue.name}});
     }
 
@@ -396,8 +420,14 @@ private:
         const bool may_have_jobs =
             !queue.counts || queue.counts->jobs() > 0 || queue.only_here > 0 ||
             std::ranges::count(queue.holders, "offline", &api::QueueHolder::state) > 0;
-        if (!prune({"delete", "queue " + queue.name, "", may_have_jobs ? "it may have jobs" : ""}))
-            return false;
+        Change deletion{"delete", "queue " + queue.name, ""};
+        // `enqueue` fails without its queue, but `publish` does not.
+        const api::Texts published =
+            patterns_outside(queue.topics, {std::string(api::kJobTopicPrefix) + "*"});
+        if (!published.empty())
+            deletion.risk = "messages on " + all_of(published) + " would no longer become jobs";
+        if (may_have_jobs) deletion.risk = "it may have jobs";
+        if (!prune(std::move(deletion))) return false;
         if (queue.workers > 0)
             refuse(0, "lacks the queue " + queue.name + ", which has workers; stop them first");
         const Json request{{"queue", queue.name}, {"force", may_have_jobs}};

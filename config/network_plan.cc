@@ -106,12 +106,13 @@ private:
         return roles;
     }
 
-    void check_pattern(const Value& table, const std::string& pattern) {
+    void check_pattern(const Value& table, const std::string& pattern,
+                       std::size_t size_max = kPlanPatternSizeMax) {
         const auto is_control = [](unsigned char c) { return c < 0x20 || c == 0x7f; };
-        if (pattern.empty() || pattern.size() > kPlanPatternSizeMax ||
+        if (pattern.empty() || pattern.size() > size_max ||
             std::ranges::any_of(pattern, is_control))
-            report(table, in_quotes(pattern) +
-                              " is no topic, which has 1 to 255 bytes and no control character");
+            report(table, in_quotes(pattern) + " is no topic, which has 1 to " +
+                              std::to_string(size_max) + " bytes and no control character");
     }
 
     bool flag_of(const Value& value) {
@@ -142,9 +143,14 @@ private:
         return host;
     }
 
-    void add_acl(const Value& table, const std::string& subject, std::vector<std::string> roles) {
-        check_pattern(table, subject);
-        require_once(table, "topic", subject);
+    // Messages name the pattern as the file has it, without the prefix of its subject.
+    void add_acl(const Value& table, const std::string& prefix, const std::string& pattern,
+                 std::vector<std::string> roles) {
+        const std::string subject = prefix + pattern;
+        check_pattern(table, pattern,
+                      kPlanPatternSizeMax - std::min(prefix.size(), kPlanPatternSizeMax));
+        if (!seen_.emplace("topic", subject).second)
+            report(table, "the topic " + in_quotes(pattern) + " appears in two tables");
         plan_.acls.push_back({subject, checked_roles(table, std::move(roles)), table.line});
     }
 
@@ -159,8 +165,8 @@ private:
         });
         if (topic.empty() || has_empty_list || (roles.empty() && responders.empty()))
             return report(table, "an [[acl]] needs a topic and roles, and no list may be empty");
-        if (!roles.empty()) add_acl(table, topic, roles);
-        if (!responders.empty()) add_acl(table, std::string(kAclAnswerPrefix) + topic, responders);
+        if (!roles.empty()) add_acl(table, "", topic, roles);
+        if (!responders.empty()) add_acl(table, std::string(kAclAnswerPrefix), topic, responders);
     }
 
     void read_restriction(const Value& table) {
@@ -170,7 +176,7 @@ private:
         if (role.empty() || topics.empty() || std::ranges::count(topics, "") > 0)
             return report(table, "a [[restrict]] needs a role and topics");
         for (const std::string& topic : std::set(topics.begin(), topics.end()))
-            add_acl(table, acl_subject({role, topic}), {role});
+            add_acl(table, acl_subject({role, ""}), topic, {role});
     }
 
     // Returns the number that api::QueueSetting describes, for a size, a duration or a rate.

@@ -109,12 +109,14 @@ class Files(Applying):
     def test_the_example_of_the_manual_applies_as_editors_save_it_and_creates_a_network(self):
         a, = self.network_of("alpha")
         text = printed("docs/operate/NETWORK-FILE.md", "The file", "toml")
-        report = self.apply(a, text)
+        report = self.apply(a, text, "--yes")  # for the ban of an unknown key
         self.assertRegex(" ".join(report["waiting"]), "pay1.* has not joined")
         self.assertEqual(roles_at(a), {"alpha": ["ops"], "pay1": ["payments", "sensor"]})
         self.assertEqual(a.call("queues")["queues"][0]["max_bytes"], 2 << 30)
         self.apply(a, text.replace("\n", "\r\n").encode("utf-8-sig"), "--check")
         new = self.daemon("new").start()
+        self.assertIn('describes the network "office"',
+                      new.command("network", "create", "other", "--from", a.folder / "network.toml").stderr)
         new.command("network", "create", "office", "--from", a.folder / "network.toml", check=True)
         self.assertEqual({**exported(new), "host": None}, {**exported(a), "host": None})
         self.assertEqual(roles_at(new), {"pay1": ["payments", "sensor"]})
@@ -138,6 +140,10 @@ class Files(Applying):
                 (good + table("host", name="web1", key=""), ":5:.*full key"),
                 (HEAD + table("ban", name="alpha"), ":2:.*would ban the host"),
                 (good + table("ban", name="nobody"), ":5:.*give the key"),
+                (good + table("ban", name="alpha", key=key(1)), ":5:.*alpha has another one"),
+                (good + table("restrict", role="s", topics=["m/#"]), r":5:.*in 'm/#'.*as in 'm/\*'"),
+                (good + table("acl", topic="m/#", answer=["ops"]), r":5:.*in 'm/#'.*as in 'm/\*'"),
+                (good + table("restrict", role="s", topics=["m"]) * 2, ':8:.*the topic "m" appears'),
                 (good + table("acl", topic="t", roles=["Ops"]), ":5:.*no role"),
                 (good + table("acl", topic="t", roles=["ops"], answer=[]), ":5:.*no list may be empty"),
                 (good + table("acl", topic="deploy/#", roles=["ops"]), ":5:.*would not cover"),
@@ -158,7 +164,8 @@ class Files(Applying):
                   "restriction": table("restrict", role="sensor", topics=["m"]),
                   "jobs": table("queue", name="full", topics=["a", "b"]), "queue": table("queue", name="mail")}
         whole = HEAD + "".join(tables.values())
-        self.apply(a, whole)
+        self.assert_refused(a, whole, "add --yes to ban host")
+        self.apply(a, whole, "--yes")
         a.call("publish", b"job", topic="a")
         eventually(lambda: (a.call("queues")["queues"][0]["counts"] or {}).get("waiting"), "the job to be counted")
         for text in (*(whole.replace(tables[name], "") for name in list(tables)[:-1]), whole.replace('"a", ', ""),
@@ -170,11 +177,10 @@ class Files(Applying):
 
         a.call("network.role", member="beta", name="web")
         a.call("queue.set", queue="mail", max_rate=1)
-        a.call("queue.pause", queue="mail")
         a.call("queue.create", queue="stray")
         a.call("queue.create", queue="temporary", expires=3600)
         a.call("queue.create", queue="shop.celery", topics=["shop//celery"])
-        extras = ["delete queue stray", "resume queue mail", "revoke host beta", "set queue mail"]
+        extras = ["delete queue stray", "revoke host beta", "set queue mail"]
         before = exported(a)
         for report in (self.apply(a, whole), self.apply(a, whole, "--check", code=4)):
             self.assertEqual((report["changed"], summary(report["extras"]), exported(a)), (False, extras, before))
@@ -186,6 +192,21 @@ class Files(Applying):
         self.apply(a, whole, "--check")
         self.assertEqual(self.apply(a, HEAD + tables["own role"], "--prune", "--yes")["extras"], [])
         self.assertEqual(len(a.call("queues")["queues"]), 4)  # that file says nothing of queues
+
+    def test_a_slip_that_would_lose_double_or_release_jobs_needs_yes(self):
+        a, = self.network_of("alpha")
+        mail, other = table("queue", name="mail", topics=["mail/*"]), table("queue", name="other")
+        self.apply(a, HEAD + mail + other)
+        eventually(lambda: all(queue["counts"] for queue in a.call("queues")["queues"]), "the counts")
+        self.assert_refused(a, HEAD + other, "add --yes to delete queue mail", "--prune")
+        self.assert_refused(a, HEAD + mail + "keyed = true\n", "add --yes to set queue mail")
+        twin = table("queue", name="mial", topics=["mail/eu"])
+        self.assert_refused(a, HEAD + twin, "add --yes to create queue mial")
+        self.apply(a, HEAD + mail + twin)  # with both in the file, it is meant
+        a.call("queue.pause", queue="mail")
+        self.assertEqual(summary(self.apply(a, HEAD + mail + twin + other)["extras"]), ["resume queue mail"])
+        self.assert_refused(a, HEAD + mail + twin + other, "add --yes to resume queue mail", "--prune")
+        self.assertEqual(summary(self.apply(a, HEAD + mail + "paused = false\n")["changes"]), ["resume queue mail"])
 
     def test_a_name_gives_no_role_to_a_host_that_has_only_chosen_it(self):
         a, b = self.network_of("alpha", "db1")
