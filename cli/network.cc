@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <chrono>
 #include <cstdio>
 #include <thread>
@@ -11,6 +12,7 @@
 #include "cli/shared/token_input.h"
 #include "cli/shared/visit.h"
 #include "cli/verbs.h"
+#include "config/text/acl.h"
 #include "config/text/hint.h"
 
 namespace hearsay::client {
@@ -157,7 +159,30 @@ std::string other_invitations(Visit& visit, const NetworkOptions& options) {
     return names.empty() ? "" : "These invitations stay valid: " + all_of(names) + ".\n";
 }
 
+// Someone who renews a token easily forgets its roles. The invitation without a name serves one
+// purpose after another, so it may lose any role but a restricted one, whose loss opens topics.
+void refuse_to_drop_roles(const api::Rules& rules, const std::string& name) {
+    const auto replaced = std::ranges::find(rules.invitations, name, &api::Invitation::name);
+    if (!rules.keeper.is_here || replaced == rules.invitations.end() || replaced->roles.empty())
+        return;
+    const auto restricts_it = [&](const api::TopicRule& rule) {
+        const auto limit = config::role_limit_in(rule.topic);
+        return limit && std::ranges::count(replaced->roles, limit->role) > 0;
+    };
+    if (name.empty() && std::ranges::none_of(rules.topics, restricts_it)) return;
+    std::string roles;
+    for (const std::string& role : replaced->roles) roles += " --role " + printable(role);
+    throw Stop{kExitRefused,
+               "nothing was changed, as this would replace an invitation with roles by one "
+               "without. To keep them, add" +
+                   roles + ". To drop them, first run `" + config::hint::sudo() +
+                   "hearsay network token --revoke" +
+                   (name.empty() ? "" : " --name " + printable(name)) + "`"};
+}
+
 void invite(Visit& visit, const NetworkOptions& options) {
+    if (options.roles.empty())
+        refuse_to_drop_roles(visit.ask<api::Rules>(), options.invitation.value_or(""));
     Json request{{"roles", options.roles}, {"passing", options.is_passing}};
     if (!options.expires.empty())
         request["lifetime"] =

@@ -180,6 +180,20 @@ class Setup(Case):
         self.assertEqual(late.changes(options, tokens["db"]), ["join network office"])
         self.assertEqual(late.ask("network rules")["own"], "in")
 
+    def test_a_new_invitation_drops_no_roles_unasked(self):
+        alpha = Home(self, "alpha").start()
+        alpha.changes("--create office")
+        self.assertEqual(alpha.run("network restrict sensor m").returncode, 0)
+        for name, role in (("--name iot", "web"), ("", "sensor")):
+            token = alpha.ask(f"network token --new {name} --role {role}")["token"]
+            refused = alpha.run(f"network token --new {name}")
+            self.assertEqual((refused.returncode, alpha.ask(f"network token {name}")["token"]), (1, token))
+            self.assertRegex(refused.stderr, f"add --role {role}.*--revoke ?{name}`")
+            alpha.ask(f"network token --revoke {name}")
+            alpha.ask(f"network token --new {name}")
+        alpha.ask("network token --new --role web")
+        alpha.ask("network token --new")
+
     def test_a_step_that_fails_fails_the_command(self):
         host = Home(self, "alpha")
         host.refuses("--tag app=web", "hearsayd is not running", code=3)
