@@ -180,6 +180,21 @@ class Setup(Case):
         self.assertEqual(late.changes(options, tokens["db"]), ["join network office"])
         self.assertEqual(late.ask("network rules")["own"], "in")
 
+    def test_a_banned_host_lets_nobody_in_with_the_invitation_that_its_ban_has_ended(self):
+        alpha, banned, late, misled = (Home(self, name).start() for name in ("alpha", "banned", "late", "misled"))
+        alpha.changes("--create office")
+        token = alpha.ask("network token --new")["token"]
+
+        def joining(seed):
+            return f"--join --seed {seed.ask('status')['self']['addresses'][0]}"
+        banned.changes(joining(alpha), token)
+        self.assertEqual(alpha.run("network ban banned").returncode, 0)
+        eventually(lambda: banned.ask("network rules")["own"] == "out", "the ban")
+        self.assertIn("was revoked", late.ask(f"setup {joining(alpha)}", token, code=1)["error"])
+        late.daemon.kill()
+        alpha.daemon.kill()  # so only the banned host can answer
+        self.assertIn("was revoked", misled.ask(f"setup {joining(banned)}", token, code=1)["error"])
+
     def test_a_new_invitation_drops_no_roles_unasked(self):
         alpha = Home(self, "alpha").start()
         alpha.changes("--create office")

@@ -341,10 +341,17 @@ void Keeping::handle_decision(Link& from, ByteView bytes, Now now) {
         const SignedDecision* invitation = decisions_.find(About::invitation, subject_of(signer));
         if (pass_ && pass_->body == decision->body) is_pass_returned_ = invitation == nullptr;
         if (invitation == nullptr) return;  // the rest of the list is on its way
-        // The time counts at the door: whoever was let in stays.
-        const bool is_over = invitation->says.limit != 0 && invitation->says.limit <= now.wall.ms &&
-                             key_of(says) == from.id();
-        if (invitation->says.is_out || is_over) return core_.count(Counter::refused_admission);
+        const bool is_at_door = key_of(says) == from.id();
+        // Without the end, a neighbour that has missed it could make the host believe it is in.
+        if (is_at_door && invitation->says.is_out &&
+            decisions_.standing_of(from.id()) == Standing::waiting)
+            from.queue_extra(wire::Extra::decision, invitation->encode());
+        // The time counts at the door: whoever was let in stays. So does this host's own ban,
+        // which has ended every invitation, although a banned host is not told of that.
+        const bool has_expired =
+            invitation->says.limit != 0 && invitation->says.limit <= now.wall.ms;
+        if (invitation->says.is_out || (is_at_door && (has_expired || is_out(core_.self_id))))
+            return core_.count(Counter::refused_admission);
     }
     std::string body(text_of(decision->body));
     if (checks_.join(body, from.mask())) return;
