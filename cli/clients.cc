@@ -1,4 +1,7 @@
 // The programs of all hosts, and how they do their work.
+#include <pwd.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <cstdio>
 #include <map>
@@ -140,6 +143,40 @@ void list_clients(const Globals& globals, const ClientsOptions& options) {
     require_named_hosts(visit, options.to, answered);
 }
 
+struct UnsubscribeOptions {
+    std::string name;
+    bool is_sure = false;
+};
+
+// The daemon gives a user's number while it does not know the name.
+bool is_own_user(const std::string& user) {
+    const passwd* const entry = getpwuid(geteuid());
+    return user == std::to_string(geteuid()) || (entry != nullptr && user == entry->pw_name);
+}
+
+// Only a backlog is counted. Messages that still wait in the store show as a lag.
+void refuse_if_unconfirmed(Visit& visit, const std::string& name) {
+    const auto reply = visit.ask<api::Clients>({{"local", true}});
+    for (const api::HostClients& host : reply.hosts)
+        for (const api::Client& one : host.clients) {
+            if (one.durable != name || !one.has_ended || !is_own_user(one.user)) continue;
+            if (one.backlog == 0 && one.lag == Duration{}) continue;
+            throw Stop{kExitRefused, printable(name) + " has unconfirmed messages (at least " +
+                                         std::to_string(std::max<std::uint64_t>(one.backlog, 1)) +
+                                         "). To delete it with them, add --yes"};
+        }
+}
+
+void delete_subscription(const Globals& globals, const UnsubscribeOptions& options) {
+    Visit visit(globals);
+    if (!options.is_sure) refuse_if_unconfirmed(visit, options.name);
+    // A daemon that does not know the key "name" only warns of it.
+    if (visit.ask("unsubscribe", {{"name", options.name}}).contains("warnings"))
+        throw Stop{
+            kExitRefused,
+            "this hearsayd is too old to delete a durable subscription; upgrade and restart it"};
+}
+
 }  // namespace
 
 void add_clients(CLI::App& app, Globals& globals) {
@@ -163,14 +200,14 @@ void add_clients(CLI::App& app, Globals& globals) {
         list_clients(globals, chosen);
     });
 
-    auto name = std::make_shared<std::string>();
+    auto removed = std::make_shared<UnsubscribeOptions>();
     CLI::App& removal = *app.add_subcommand(
         "unsubscribe", "Delete a durable subscription and the messages that it has not confirmed");
-    removal.add_option("NAME", *name, "The name that was given to subscribe --follow=NAME")
+    removal.add_option("NAME", removed->name, "The name that was given to subscribe --follow=NAME")
         ->required();
-    on_run(removal, name, [&globals](const std::string& chosen) {
-        Visit(globals).ask("unsubscribe", {{"name", chosen}});
-    });
+    removal.add_flag("--yes", removed->is_sure, "Delete it even if it has unconfirmed messages");
+    on_run(removal, removed,
+           [&globals](const UnsubscribeOptions& chosen) { delete_subscription(globals, chosen); });
 }
 
 }  // namespace hearsay::client

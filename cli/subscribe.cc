@@ -1,4 +1,7 @@
+#include <fcntl.h>
 #include <stdio_ext.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <climits>
@@ -33,6 +36,10 @@ constexpr std::size_t kPrintedMax = 1024;
 // Bytes. With one more line they fit a write that a pipe takes whole or not at all, so a durable
 // subscriber that is ended while the pipe is full has cut no line.
 constexpr std::size_t kUnwrittenMax = PIPE_BUF / 2;
+// A consumer such as `head` discards what it has read ahead. So a pipe gets one message at a time,
+// and one more at a time for each so many that it has had.
+constexpr std::size_t kPipedPerStep = 64;
+constexpr int kSlowConsumerMs = 10;
 constexpr int kFlushMs = 2000;  // less than os::defer_termination() allows
 
 struct SubscribeOptions {
@@ -151,18 +158,45 @@ Milliseconds confirm_timeout(const SubscribeOptions& options) {
     return timeout;
 }
 
+// Returns whether standard output is a pipe. One of a single page is writable only when it is
+// empty, so poll() can wait for that.
+bool shrink_output_pipe() {
+    fcntl(STDOUT_FILENO, F_SETPIPE_SZ, PIPE_BUF);
+    return fcntl(STDOUT_FILENO, F_GETPIPE_SZ) > 0;
+}
+
+// Waits until the pipe's other end has read everything. If it closes first, this command ends as by
+// a write to it.
+void await_consumer(Client& client) {
+    pollfd output{STDOUT_FILENO, POLLOUT, 0};
+    int timeout_ms = kSlowConsumerMs;
+    for (int unread = 0; ioctl(STDOUT_FILENO, FIONREAD, &unread) == 0 && unread > 0;) {
+        if (has_gone(output)) {
+            raise(SIGPIPE);
+            throw Stop{kExitRefused, kCannotWrite};
+        }
+        if (output.revents != 0) poll(nullptr, 0, 1);  // the pipe has more than one page
+        if (poll(&output, 1, timeout_ms) != 0) continue;
+        send_confirmations(client);
+        timeout_ms = -1;
+    }
+}
+
 // Prints what comes until there was enough or the time is over.
 void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimits& limits,
                 const Painter& paint, MemberChanges& members) {
     std::uint64_t seen = 0;
     bool has_gap = false;
     std::vector<std::string> printed;  // and not confirmed
+    const bool is_piped = options.is_durable() && shrink_output_pipe();
     const auto confirm_printed = [&](Client& client) {
         if (std::fflush(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
+        if (is_piped && !printed.empty()) await_consumer(client);
         for (const std::string& id : std::exchange(printed, {})) client.confirm(id);
     };
     const auto has_room = [&] {
         return printed.size() < kPrintedMax &&
+               (!is_piped || printed.size() <= seen / kPipedPerStep) &&
                (!options.is_durable() || __fpending(stdout) < kUnwrittenMax);
     };
     if (options.is_durable()) os::defer_termination();

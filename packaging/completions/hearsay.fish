@@ -174,6 +174,7 @@ complete -c hearsay -n '__hearsay_at "clients"' -l local -d 'List only the progr
 complete -c hearsay -n '__hearsay_at "clients"' -l problems -d 'List only the programs that fail, lose work or are far behind'
 complete -c hearsay -n '__hearsay_at "clients"' -l timeout -x -a '10s 30s 1min 5min 1h 1d 7d 30d' -d 'Wait this long for other hosts to reply'
 complete -c hearsay -n '__hearsay_at "clients"' -l json -d 'Print the result as JSON'
+complete -c hearsay -n '__hearsay_at "unsubscribe"' -l yes -d 'Delete it even if it has unconfirmed messages'
 complete -c hearsay -n '__hearsay_at "publish"' -l lines -d 'Send each line of standard input as a message'
 complete -c hearsay -n '__hearsay_at "publish"' -l to -x -a '(__hearsay_ask recipients)' -d 'Select hosts by name, pattern (web*, web[01-20]), tag (app=web) or @role'
 complete -c hearsay -n '__hearsay_at "publish"' -l to-file -r -F -d 'Select the hosts that FILE lists, one on each line, or a group of an Ansible inventory'

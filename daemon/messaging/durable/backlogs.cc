@@ -8,6 +8,10 @@
 namespace hearsay::host {
 namespace {
 
+// No other host may have the messages of a new row, so it waits only for this long. Without any
+// wait, a full store that evicts in each turn would keep the disk syncing.
+constexpr Duration kRowsLazyFor = std::chrono::milliseconds(20);
+
 bool may_read(const NamedReader& reader, const gossip::LeavingBatch& batch) {
     return std::ranges::any_of(batch.topics, [&](const std::string& topic) {
         return !is_of_workers(topic) && std::ranges::any_of(reader.patterns, [&](const auto& own) {
@@ -107,12 +111,14 @@ void Backlogs::when_saved(OnSaved on_saved) {
 std::optional<Instant> Backlogs::next_deadline() const {
     if (disk_ == nullptr || !is_loaded_ || transaction_) return std::nullopt;
     bool is_urgent = !waiting_.empty();
+    bool has_rows = false;
     feed_.readers().for_each_named([&](const ReaderName&, NamedReader& reader) {
         is_urgent |= reader.backlog.wants_page() || reader.backlog.unwritten_bytes() >= kDueBytes;
+        has_rows |= reader.backlog.has_unwritten();
     });
     if (is_urgent) return retry_at_;
     if (!unsaved_since_) return std::nullopt;
-    return std::max(retry_at_, *unsaved_since_ + kLazyFor);
+    return std::max(retry_at_, *unsaved_since_ + (has_rows ? kRowsLazyFor : kLazyFor));
 }
 
 void Backlogs::begin_if_due() {

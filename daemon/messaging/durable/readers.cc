@@ -126,11 +126,12 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
     }
     if (known != nullptr) return known;
     if (!make_room_for({user, name}, may_crowd)) {
-        why = {"too_many_readers",
-               is_of_handler(name)
-                   ? "a host has at most 256 handlers of messages"
-                   : "too many durable subscriptions are open: at most 16 for each user and 64 in "
-                     "all"};
+        why = {"too_many_readers", is_of_handler(name)
+                                       ? "a host has at most 256 handlers of messages"
+                                       : "too many durable subscriptions are open or have a "
+                                         "backlog: at most 16 for each user and 64 in "
+                                         "all; `hearsay clients --local` lists them, and `hearsay "
+                                         "unsubscribe NAME` deletes one"};
         return nullptr;
     }
     NamedReader& reader = readers_[{user, name}];
@@ -184,6 +185,9 @@ bool NamedReaders::evict_one(const Chooses& chooses) {
     for (auto entry = readers_.begin(); entry != readers_.end(); ++entry) {
         const NamedReader& reader = entry->second;
         if (reader.is_read() || !chooses(entry->first)) continue;
+        const bool is_named_by_user =
+            reader.saved().keep > kInventedNameKeep && !is_of_handler(entry->first.second);
+        if (is_named_by_user && reader.backlog.totals().messages > 0) continue;
         if (oldest == readers_.end() || end_of(reader) < end_of(oldest->second)) oldest = entry;
     }
     if (oldest == readers_.end()) return false;

@@ -1,6 +1,8 @@
 """A durable subscription keeps on disk what it has not confirmed."""
 import shutil
 import signal
+import subprocess
+import time
 import unittest
 
 from support.api import Refused
@@ -27,6 +29,33 @@ class Backlog(BacklogCase):
         result = a.command("subscribe", "orders/*", "--follow=billing", "--lines", "--count", "10")
         self.assertEqual(result.stdout.split(), [str(number) for number in range(10)], result.stderr)
         self.await_backlog(a, 0)
+
+    def test_a_pipe_that_closes_confirms_only_what_was_read_from_it(self):
+        a = self.away(10)
+        words = ["subscribe", "orders/*", "--follow=billing", "--lines"]
+        with subprocess.Popen(a.command_line(*words), bufsize=0, stdout=subprocess.PIPE) as reader:
+            self.assertEqual(reader.stdout.read(8192), b"0\n")  # as `head -1` reads
+        self.assertEqual(reader.returncode, -signal.SIGPIPE)
+        self.await_backlog(a, 9)
+        self.assertEqual(a.command(*words, "--count", "9").stdout.split(), [str(number) for number in range(1, 10)])
+
+    def test_a_new_name_evicts_none_that_has_a_backlog(self):
+        a, = self.network_of("alpha", config=SHORT_LIFETIME)
+        self.leave(a, self.subscribe(a))
+        for number in range(15):
+            self.enterContext(a.api()).call("subscribe", topics=["other"], name=f"name{number}")
+        publish_numbers(a, range(3))
+        self.await_backlog(a, 3)
+        with self.assertRaisesRegex(Refused, "hearsay unsubscribe"):
+            a.call("subscribe", topics=["other"], name="more")
+        self.assertEqual(self.read_numbers(self.subscribe(a), 2), ([0, 1, 2], []))
+
+    def test_a_new_backlog_outlasts_a_crash(self):
+        a = self.away(3)
+        time.sleep(0.7)  # less than Backlogs::kLazyFor
+        a.stop(signal.SIGKILL)
+        a.start()
+        self.await_backlog(a, 3)
 
     def test_what_is_confirmed_of_a_backlog_does_not_come_again_after_a_crash(self):
         a = self.away(10)
@@ -61,7 +90,8 @@ class Backlog(BacklogCase):
         api = self.subscribe(a)
         self.assertIn("stop it first", a.command("unsubscribe", "billing").stderr)
         self.leave(a, api)
-        self.assertEqual(a.command("unsubscribe", "billing").returncode, 0)
+        self.assertIn("unconfirmed messages (at least 5)", a.command("unsubscribe", "billing").stderr)
+        self.assertEqual(a.command("unsubscribe", "billing", "--yes").returncode, 0)
         self.assertIn("no durable subscription", a.command("unsubscribe", "billing").stderr)
         a.stop(signal.SIGKILL)
         a.start()
