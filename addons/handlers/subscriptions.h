@@ -37,8 +37,8 @@ private:
         // The handler's pattern until `changed_ms`, which decides about the messages before then.
         std::string former_topic = {};
         std::uint64_t changed_ms = 0;
-        Rule* rule =
-            nullptr;  // null: its handler has gone, and its name is parked or to be released
+        // Null: its handler has gone, and its name is parked or to be released.
+        Rule* rule = nullptr;
         client::Client client = {};
         std::optional<Clock::time_point> open_at = Clock::now();  // none: it is open
         bool is_ordered = true;
