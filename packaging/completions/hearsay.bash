@@ -7,7 +7,7 @@ _hearsay_table()
     options=([--help]=flag [--socket]=files [--color]='=auto always never')
     subcommands='' arguments=() last_repeats=''
     case $1 in
-        '') options+=([--version]=flag); subcommands='status members links ping tags top clients unsubscribe publish subscribe events enqueue queue queues groups kept withdraw ask answer run set get unset services duties once hold share files network connect disconnect forget key leave version drain setup config reload rights backup restore prepare-image doctor handlers console metrics wait check' ;;
+        '') options+=([--version]=flag); subcommands='status members links ping tags top publish subscribe events clients unsubscribe enqueue queue queues groups kept withdraw ask answer run set get unset services duties once hold share files network connect disconnect forget key leave version drain setup config reload rights backup restore prepare-image doctor handlers console metrics wait check' ;;
         'status') options+=([--json]=flag) ;;
         'members') options+=([--json]=flag [--watch]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--reconnect]=flag) ;;
         'links') options+=([--json]=flag) ;;
@@ -16,11 +16,11 @@ _hearsay_table()
         'tags set') options+=([--persist]=flag [--json]=flag); arguments=(''); last_repeats=yes ;;
         'tags remove') options+=([--persist]=flag [--json]=flag); arguments=(tags); last_repeats=yes ;;
         'top') options+=([--count]='' [--interval]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--json]=flag) ;;
-        'clients') options+=([--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--local]=flag [--problems]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--json]=flag); arguments=('') ;;
-        'unsubscribe') options+=([--yes]=flag); arguments=('') ;;
         'publish') options+=([--lines]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--dry-run]=flag [--sealed]=flag [--header]='' [--lifetime]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ttl]='=10s 30s 1min 5min 1h 1d 7d 30d' [--delay]='=10s 30s 1min 5min 1h 1d 7d 30d' [--job-id]='' [--job-key]='' [--copies]='' [--no-wait]=flag [--json]=flag [--queue]=queues); arguments=(topics '') ;;
         'subscribe') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--raw]=flag [--lines]=flag [--since]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ordered]=flag [--unordered]=flag [--follow]=flag [--queue]=queues [--group]='' [--attempts]='' [--confirm-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--grace]='=10s 30s 1min 5min 1h 1d 7d 30d' [--cut-off-wait]='=10s 30s 1min 5min 1h 1d 7d 30d' [--final-exit-code]=''); arguments=(topics); last_repeats=yes ;;
         'events') options+=([--json]=flag [--count]='' [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--reconnect]=flag [--exec]=commands [--exec-jobs]='' [--exec-timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--once]=flag) ;;
+        'clients') options+=([--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--local]=flag [--problems]=flag [--timeout]='=10s 30s 1min 5min 1h 1d 7d 30d' [--json]=flag); arguments=('') ;;
+        'unsubscribe') options+=([--yes]=flag); arguments=('') ;;
         'enqueue') options+=([--lines]=flag [--to]=recipients [--to-file]=files [--where]=recipients [--except]=recipients [--except-exactly]=recipients [--dry-run]=flag [--sealed]=flag [--header]='' [--lifetime]='=10s 30s 1min 5min 1h 1d 7d 30d' [--ttl]='=10s 30s 1min 5min 1h 1d 7d 30d' [--delay]='=10s 30s 1min 5min 1h 1d 7d 30d' [--job-id]='' [--job-key]='' [--copies]='' [--no-wait]=flag [--json]=flag [--topic]=topics); arguments=(queues '') ;;
         'queue') subcommands='list show create set pause resume delete retry release cancel purge retire import' ;;
         'queue list') options+=([--json]=flag) ;;
