@@ -192,8 +192,9 @@ class Setup(Case):
         eventually(lambda: banned.ask("network rules")["own"] == "out", "the ban")
         self.assertIn("was revoked", late.ask(f"setup {joining(alpha)}", token, code=1)["error"])
         late.daemon.kill()
-        alpha.daemon.kill()  # so only the banned host can answer
-        self.assertIn("was revoked", misled.ask(f"setup {joining(banned)}", token, code=1)["error"])
+        alpha.daemon.kill()  # so only the banned host can answer, and it has not been told of the invitation's end
+        notes = misled.ask(f"setup {joining(banned)}", token)["notes"]
+        self.assertIn("No other host has accepted the invitation yet", "".join(notes))
 
     def test_a_new_invitation_drops_no_roles_unasked(self):
         alpha = Home(self, "alpha").start()
