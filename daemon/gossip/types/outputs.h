@@ -59,6 +59,7 @@ struct Delivery {
     bool may_repeat = false;      // the last stop was no clean one and this is older than the start
     bool is_direct = false;       // it has come on a direct link, and has no number
     bool is_signed = true;        // else only that link vouches for its publisher
+    bool has_default_lifetime = false;  // wire::kFlagDefaultLifetime
     // Of a kept message: what its publisher was called, and which of the kept messages it is that
     // this host has delivered, from 1 in each of its own epochs.
     std::string_view publisher_name{};
@@ -75,7 +76,6 @@ struct Delivery {
     // `epoch` and `seq` are those of one stream. A publisher that has routed also numbers its
     // batches across its streams. 0: it has not.
     std::uint64_t run_seq = 0;
-    bool has_default_lifetime = false;  // wire::kFlagDefaultLifetime
 
     // What programs see. A route of 0.6.0 may have no such numbers, and then needs its own epoch.
     std::uint64_t shown_epoch() const {

@@ -331,7 +331,7 @@ std::unique_ptr<const OpenedBatch> Deliverer::reopen_batch(const crypto::Uid& ui
                                                            const crypto::Verifier& verifier,
                                                            WallTime now) {
     const KeptStatement* const statement = kept_.shelf().find(uid);
-    const KeptMessage* const kept = kept_.find_delivered(uid);
+    const KeptMessage* const kept = statement != nullptr ? kept_.find_delivered(uid) : nullptr;
     if (statement != nullptr && statement->is_withdrawal()) return std::make_unique<OpenedBatch>();
     if (kept != nullptr) bytes = to_portable(*statement);
     auto batch =
