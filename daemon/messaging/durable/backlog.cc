@@ -139,7 +139,8 @@ void Backlog::confirm_later(bool alone) {
     if (!alone) take_out(sent_.begin(), sent_.end());
 }
 
-void Backlog::take_out(std::deque<Sent>::iterator first, const std::deque<Sent>::iterator& end) {
+void Backlog::take_out(const std::deque<Sent>::iterator& first,
+                       const std::deque<Sent>::iterator& end) {
     for (auto next = first; next != end;) {
         const std::uint64_t row = next->row;
         IndexSet messages;

@@ -82,7 +82,7 @@ private:
     void note_gap_sent(std::uint64_t row, Instant now);
     // Returns false if the receiver has had no room for all of it.
     bool send_messages(const BacklogRow& row, const Receiver& receiver);
-    void take_out(std::deque<Sent>::iterator first, const std::deque<Sent>::iterator& end);
+    void take_out(const std::deque<Sent>::iterator& first, const std::deque<Sent>::iterator& end);
     void finish_gaps_before(std::uint64_t row);
     void finish(std::uint64_t row, const IndexSet& messages);
 

@@ -69,15 +69,16 @@ std::optional<ApiError> refuse_dropping(const NamedReader& reader, const std::st
     if (!reader.has_patterns || is_of_handlers ||
         keep.value_or(reader.saved().keep) <= NamedReaders::kInventedNameKeep)
         return std::nullopt;
-    for (const std::string& former : reader.patterns)
-        if (std::ranges::none_of(
-                patterns, [&](const std::string& one) { return config::glob_covers(one, former); }))
-            return ApiError{"other_topics",
-                            "the durable subscription " + name + " also reads " + former +
-                                ", whose messages it would skip: give that pattern too, choose "
-                                "another name, or delete this one with `hearsay unsubscribe " +
-                                name + "`"};
-    return std::nullopt;
+    const auto dropped = std::ranges::find_if(reader.patterns, [&](const std::string& former) {
+        return std::ranges::none_of(
+            patterns, [&](const std::string& one) { return config::glob_covers(one, former); });
+    });
+    if (dropped == reader.patterns.end()) return std::nullopt;
+    return ApiError{"other_topics",
+                    "the durable subscription " + name + " also reads " + *dropped +
+                        ", whose messages it would skip: give that pattern too, choose another "
+                        "name, or delete this one with `hearsay unsubscribe " +
+                        name + "`"};
 }
 
 }  // namespace
