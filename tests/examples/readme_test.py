@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Types the commands of README.md and docs/start/COMMANDS.md, as they stand there, on hosts in one network."""
+"""Types the commands of README.md as they stand there, and other everyday commands, on hosts in one network."""
 import getpass
 import re
 import time
@@ -12,7 +12,7 @@ from support.typed import Typed
 from support.waiting import eventually
 
 
-# What everyday commands print, in the order in which they are typed. Those of both pages are among them.
+# What everyday commands print, in the order in which they are typed. Those of README.md are among them.
 EVERYDAY = {
     "hearsay status": "office",
     "hearsay doctor": "",
@@ -52,8 +52,6 @@ EVERYDAY = {
     "hearsay files": "lab.img",
     "hearsay services": "No host offers",
 }
-# Never typed here: tests/package/rolling.sh reboots containers with these options.
-REBOOT = "hearsay run --to app=web --at-once 1 --wait-reboot -- reboot"
 SCRIPTS = {"notify": 'echo "$HEARSAY_EVENT $HEARSAY_NAME"', "resize": 'echo "resized $(cat)"'}
 ENDLESS = re.compile(r"--watch|tail -f|hearsay subscribe|hearsay events|hearsay answer")
 
@@ -78,9 +76,9 @@ class Readme(Typed):
     def test_everyday(self):
         a, b, c = self.network_of("alpha", "beta", "gamma")
         a.call("publish", b"v2 is out", topic="deploy")
-        shown = [block for _, block in blocks("README.md", "Three ways to send") + blocks("docs/start/COMMANDS.md")]
+        shown = [block for _, block in blocks("README.md", "Three ways to send")]
         lines = {line.split("  #")[0].rstrip() for line in "".join(shown).splitlines()}
-        self.assertEqual(lines - set(EVERYDAY), {REBOOT}, "say what it prints, in this file")
+        self.assertEqual(lines - set(EVERYDAY), set(), "say what it prints, in this file")
         for name, line in SCRIPTS.items():
             (a.folder / name).write_text(f"#!/bin/sh\n{line}\n")
             (a.folder / name).chmod(0o755)

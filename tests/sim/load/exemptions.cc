@@ -46,7 +46,7 @@ constexpr ExemptionRow kExemptions[]{
 
     {Check::job, Exemption::job_restricted, "job restricted", 28, 15, "QUEUE-GROUPS.md",
      "No job is handed out once its publisher is banned or has lost the role"},
-    {Check::job, Exemption::job_without_worker, "job without worker", 16, 14, "QUEUE-GROUPS.md",
+    {Check::job, Exemption::job_without_worker, "job without worker", 16, 14, "QUEUE-EDGE-CASES.md",
      "If no recipient is in the group, they are not its jobs, and nobody reports them."},
     {Check::job, Exemption::job_publisher_crashed, "job publisher crashed", 5, 3, "DELIVERY.md",
      "If a publisher crashes before it has sent a message to any other host"},
@@ -111,7 +111,7 @@ constexpr ExemptionRow kExemptions[]{
     {Check::queued_start, Exemption::after_fault, "after fault", 99, 50, "QUEUES.md",
      "Without faults no job runs twice. After a fault it may"},
 
-    {Check::delayed_start, Exemption::wrong_clock, "wrong clock", 45, 10, "QUEUES.md",
+    {Check::delayed_start, Exemption::wrong_clock, "wrong clock", 45, 10, "QUEUE-EDGE-CASES.md",
      "A wrong clock can move a delay or a deadline"},
 };
 // clang-format on
