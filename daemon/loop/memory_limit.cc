@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <fstream>
 
 #include "config/keys.h"
@@ -30,6 +31,21 @@ std::uint64_t lowest_limit(const std::string& root, std::string path, const char
     }
 }
 
+// By sysinfo(2), which lxcfs does not change.
+std::uint64_t machine_memory() {
+    return static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES)) *
+           static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+}
+
+// The file begins with a line such as "MemTotal:  262144 kB".
+std::optional<std::uint64_t> shown_memory() {
+    const char* const copy = std::getenv("HEARSAY_MEMINFO");
+    std::string key;
+    std::uint64_t kibibytes = 0;
+    std::ifstream(copy != nullptr ? copy : "/proc/meminfo") >> key >> kibibytes;
+    return key == "MemTotal:" && kibibytes > 0 ? std::optional(kibibytes << 10) : std::nullopt;
+}
+
 bool lower(std::uint64_t& value, const char* key, std::uint64_t most) {
     most = std::max(most, config::find_key(key)->bound.least);
     const bool is_too_high = value > most;
@@ -41,7 +57,8 @@ bool lower(std::uint64_t& value, const char* key, std::uint64_t most) {
 
 // A line of cgroups(7) is "0::/system.slice/hearsay.service", or in version 1
 // "4:memory:/docker/1f".
-std::optional<std::uint64_t> memory_limit(const std::string& own_group, const std::string& groups) {
+std::optional<std::uint64_t> group_memory_limit(const std::string& own_group,
+                                                const std::string& groups) {
     std::uint64_t lowest = kUnlimitedFrom;
     std::ifstream lines(own_group);
     for (std::string line; std::getline(lines, line);) {
@@ -58,9 +75,15 @@ std::optional<std::uint64_t> memory_limit(const std::string& own_group, const st
     return lowest < kUnlimitedFrom ? std::optional(lowest) : std::nullopt;
 }
 
+std::optional<std::uint64_t> memory_limit() {
+    const auto limit = group_memory_limit("/proc/self/cgroup", "/sys/fs/cgroup");
+    const auto shown = shown_memory();
+    if (!shown || *shown >= machine_memory()) return limit;
+    return std::min(*shown, limit.value_or(*shown));
+}
+
 std::uint64_t usable_memory() {
-    std::uint64_t usable = static_cast<std::uint64_t>(sysconf(_SC_PHYS_PAGES)) *
-                           static_cast<std::uint64_t>(sysconf(_SC_PAGESIZE));
+    std::uint64_t usable = machine_memory();
     // A process of 32 bits has 3 GiB of addresses.
     if (sizeof(void*) == 4) usable = std::min(usable, std::uint64_t{2} << 30);
     return std::min(usable, memory_limit().value_or(usable));

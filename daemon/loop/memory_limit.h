@@ -8,10 +8,15 @@
 
 namespace hearsay::host {
 
-// What the service manager or a container lets this process use: the lowest of its control groups
-// (MemoryMax= of a unit), in either version. nullopt: as much as there is. Nothing else reads it.
-std::optional<std::uint64_t> memory_limit(const std::string& own_group = "/proc/self/cgroup",
-                                          const std::string& groups = "/sys/fs/cgroup");
+// Returns the lowest limit of this process's control groups (MemoryMax= of a unit), in either
+// version.
+std::optional<std::uint64_t> group_memory_limit(const std::string& own_group,
+                                                const std::string& groups);
+
+// What the service manager or a container lets this process use. nullopt: as much as there is.
+// In an LXC container the limit is on a group outside, and only /proc/meminfo shows it (lxcfs).
+// The unit hides that file, and names a copy of it in HEARSAY_MEMINFO.
+std::optional<std::uint64_t> memory_limit();
 
 // That limit, or the machine's memory if it is less.
 std::uint64_t usable_memory();

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import pwd
+import re
 import resource
 import signal
 import socket
@@ -15,7 +16,7 @@ import time
 
 from support import machine
 from support.api import connect
-from support.host import end_with_parent
+from support.host import ROOT, end_with_parent
 from support.lab import Skip, run, run_in_one_lab
 from support.waiting import SLACK, eventually
 
@@ -111,6 +112,23 @@ def test_little_memory(lab):
     assert most < 32
     assert host.ask(op="reload")["needs_restart"] == []
     assert host.stop() == 0
+
+
+def test_memory_that_only_meminfo_shows(lab):
+    """As in an LXC container: started by hand, and with the sandbox and the copy of the packaged unit."""
+    unit = (ROOT / "packaging/debian/hearsay.service").read_text()
+    copy = re.search(r"^ExecStartPre=-\+(.*meminfo.*)$", unit, re.M)[1]
+    environment = re.search(r"^Environment=(.*)$", unit, re.M)[1]
+    shown = lab.folder / "meminfo"
+    shown.write_text("MemTotal:         262144 kB\nMemFree:          200000 kB\n")
+    as_unit = f"mount -t tmpfs tmpfs /run; {copy}; export {environment}; mount -t proc -o subset=pid proc /proc;"
+    for name, sandbox in (("by-hand", ""), ("as-unit", as_unit)):
+        host = lab.add_host(name, discovery={"beacon": False})
+        arguments = ["unshare", "--mount", "sh", "-ec", f'mount --bind "$0" /proc/meminfo; {sandbox} exec "$@"', shown,
+                     *host.daemon_arguments()]
+        host.daemon_arguments = arguments.copy
+        assert 64 << 20 < host.start().wait_ready().call("status")["api"]["memory_limit"] < 128 << 20
+        assert host.stop() == 0
 
 
 @contextlib.contextmanager
@@ -305,7 +323,7 @@ def test_typed_bytes(lab):
 
 TESTS = (test_removed_socket, test_typed_bytes, test_late_name, test_full_disk, test_unread_log,
          test_dead_name_server, test_dead_user_directory, test_few_descriptors,
-         test_little_memory, test_greedy_user, test_many_clients)
+         test_little_memory, test_memory_that_only_meminfo_shows, test_greedy_user, test_many_clients)
 
 
 if __name__ == "__main__":

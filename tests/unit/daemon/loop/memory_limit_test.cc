@@ -20,7 +20,7 @@ void write_to(const std::string& path, const std::string& text) {
 
 TEST_CASE("the lowest limit of the control groups above counts", "[host][memory]") {
     const TemporaryFolder folder;
-    const auto limit = [&] { return memory_limit(folder / "cgroup", folder / "fs"); };
+    const auto limit = [&] { return group_memory_limit(folder / "cgroup", folder / "fs"); };
     CHECK_FALSE(limit());
     write_to(folder / "cgroup", "4:memory:/other\n0::/a.slice/b.service\n");
     CHECK_FALSE(limit());
@@ -37,7 +37,7 @@ TEST_CASE("the lowest limit of the control groups above counts", "[host][memory]
 
 TEST_CASE("a limit in version 1 of control groups counts too", "[host][memory]") {
     const TemporaryFolder folder;
-    const auto limit = [&] { return memory_limit(folder / "cgroup", folder / "fs"); };
+    const auto limit = [&] { return group_memory_limit(folder / "cgroup", folder / "fs"); };
     write_to(folder / "cgroup", "5:cpu:/other\n4:memory:/docker/1f\n0::/\n");
     write_to(folder / "fs/memory/memory.limit_in_bytes", "9223372036854771712\n");
     CHECK_FALSE(limit());
