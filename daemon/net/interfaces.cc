@@ -81,11 +81,14 @@ std::string without_label(std::string name) {
     return name.substr(0, name.find(':'));
 }
 
+bool has_ip_address(const ifaddrs& entry) {
+    return entry.ifa_addr != nullptr &&
+           (entry.ifa_addr->sa_family == AF_INET || entry.ifa_addr->sa_family == AF_INET6);
+}
+
 std::optional<gossip::Interface> interface_of(const ifaddrs& entry,
                                               const config::Discovery& discovery) {
-    if (entry.ifa_addr == nullptr) return std::nullopt;
-    const int family = entry.ifa_addr->sa_family;
-    if (family != AF_INET && family != AF_INET6) return std::nullopt;
+    if (!has_ip_address(entry)) return std::nullopt;
     gossip::Interface interface;
     interface.name = without_label(entry.ifa_name);
     const InterfaceFlags flags = flags_of(interface.name, entry.ifa_flags);
@@ -147,6 +150,21 @@ std::vector<gossip::Interface> read_interfaces(const config::Discovery& discover
         interface.is_mobile = is_mobile(interface.name);
     }
     std::sort(result.begin(), result.end(), is_less);
+    return result;
+}
+
+std::vector<gossip::Interface> read_unplugged_interfaces() {
+    std::vector<gossip::Interface> result;
+    ifaddrs* list = nullptr;
+    if (getifaddrs(&list) != 0) return result;
+    for (const ifaddrs* i = list; i != nullptr && result.size() < kInterfacesMax; i = i->ifa_next) {
+        if ((i->ifa_flags & IFF_UP) == 0 || has_carrier(i->ifa_flags) || !has_ip_address(*i))
+            continue;
+        gossip::Interface& interface = result.emplace_back();
+        interface.address = os::endpoint_of(i->ifa_addr);
+        interface.prefix_size = prefix_size(i->ifa_netmask);
+    }
+    freeifaddrs(list);
     return result;
 }
 

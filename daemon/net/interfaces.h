@@ -31,6 +31,8 @@ bool carries_beacons(const std::string& name, const InterfaceFlags& flags,
 // its own.
 inline constexpr std::size_t kInterfacesMax = 256;
 std::vector<gossip::Interface> read_interfaces(const config::Discovery& discovery);
+// The addresses of interfaces that are up but have no carrier. The kernel keeps their routes.
+std::vector<gossip::Interface> read_unplugged_interfaces();
 // Those of discovery.interfaces, where beacons are on, that do not exist.
 std::vector<std::string> missing_interfaces(const config::Discovery& discovery);
 

@@ -7,6 +7,7 @@
 #include "base/insist.h"
 #include "config/text/endpoint.h"
 #include "daemon/loop/startup_error.h"
+#include "daemon/net/interfaces.h"
 #include "os/socket_address.h"
 
 namespace hearsay::host {
@@ -48,6 +49,7 @@ Sockets::Sockets(Loop& loop, const config::Listen& listen, const crypto::ShortHa
 void Sockets::set_interfaces(std::span<const gossip::Interface> interfaces, bool with_beacons) {
     interfaces_.assign(interfaces.begin(), interfaces.end());
     paths_.clear();
+    egress_.set_interfaces(interfaces, read_unplugged_interfaces());
     groups_.join(with_beacons ? std::span<const gossip::Interface>(interfaces_)
                               : std::span<const gossip::Interface>());
 }
@@ -55,10 +57,7 @@ void Sockets::set_interfaces(std::span<const gossip::Interface> interfaces, bool
 void Sockets::handle_datagram(std::size_t socket, const Datagram& datagram) {
     // Without MULTICAST_ALL (groups.cc) beacons come here too, and nobody can answer from a group.
     if (os::is_multicast(datagram.to.address)) return;
-    LocalAddress local = datagram.to;
-    // Which interface it came in by matters for link-local addresses only; the others follow
-    // the routing table.
-    if (!local.address.is_link_local()) local.interface = 0;
+    const LocalAddress& local = datagram.to;
     const ReturnPaths::Path* known = paths_.find(datagram.from);
     if (known == nullptr || known->socket != socket || known->from != local)
         paths_.remember(datagram.from, {socket, local});
@@ -71,22 +70,23 @@ void Sockets::handle_datagram(std::size_t socket, const Datagram& datagram) {
 void Sockets::send(const gossip::Transmit& transmit) {
     if (os::is_multicast(transmit.to)) return send_to_group(transmit);
     if (const auto path = path_of(transmit))
-        shares_[path->socket]->send(transmit.to, path->from, transmit.datagram, transmit.is_alone);
+        shares_[path->socket]->send(transmit.to, egress_.choose(transmit.to, path->from),
+                                    transmit.datagram, transmit.is_alone);
     else
         ++unsendable_;
 }
 
 std::optional<ReturnPaths::Path> Sockets::path_of(const gossip::Transmit& transmit) const {
     const bool has_source = !os::is_unspecified(transmit.from);
-    if (const ReturnPaths::Path* known = has_source ? nullptr : paths_.find(transmit.to))
-        return *known;
+    const ReturnPaths::Path* const known = paths_.find(transmit.to);
+    if (known != nullptr && (!has_source || known->from.address == transmit.from)) return *known;
     std::optional<ReturnPaths::Path> first;
     for (std::size_t i = 0; i < sockets_.size(); ++i) {
         const Endpoint bound = sockets_[i]->bound().with_port(0);
         const bool is_ipv4 = sockets_[i]->family() == AF_INET;
         // An IPv6 socket that is bound to one address takes no IPv4.
         if (transmit.to.is_ipv4() ? !is_ipv4 && !os::is_unspecified(bound) : is_ipv4) continue;
-        const ReturnPaths::Path path{i, {transmit.from, transmit.from.scope}};
+        const ReturnPaths::Path path{i, {transmit.from}};
         const auto is_attached = [&](const gossip::Interface& interface) {
             return interface.address == bound && interface.contains(transmit.to);
         };

@@ -9,6 +9,7 @@
 #include "crypto/short_hash.h"
 #include "daemon/gossip/types/inputs.h"
 #include "daemon/gossip/types/outputs.h"
+#include "daemon/net/egress.h"
 #include "daemon/net/groups.h"
 #include "daemon/net/send_shares.h"
 #include "daemon/net/udp/socket.h"
@@ -27,7 +28,7 @@ public:
 
     struct Path {
         std::size_t socket = 0;
-        LocalAddress from;
+        LocalAddress from;  // with the interface by which the peer's datagram arrived
     };
 
     explicit ReturnPaths(const crypto::ShortHashKey& key) : key_(key), slots_(kSlots) {}
@@ -91,6 +92,7 @@ private:
 
     std::function<void(const Endpoint&, ByteView)> on_datagram_;
     ReturnPaths paths_;
+    Egress egress_;
     std::vector<gossip::Interface> interfaces_;
     std::vector<std::unique_ptr<UdpSocket>> sockets_;
     std::vector<std::unique_ptr<SendShares>> shares_;  // of each socket

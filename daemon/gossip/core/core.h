@@ -89,6 +89,7 @@ struct Core {
     bool was_auto_leaf = false;  // now or earlier in this process
     bool needs_signed_questions = false;  // see Engine
     ReceiveBudget receive_budget{};
+    Duration grace{};  // added to every wait for another host; see LocalHealth
 
     bool is_leaf() const { return config.flood.leaf || is_auto_leaf; }
     static void see(std::optional<Sighting>& last, const Sighting& sighting) {

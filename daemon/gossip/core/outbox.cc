@@ -31,24 +31,23 @@ MutableBytes Outbox::datagram() {
     return {blocks_[block_].get() + used_, wire::kDatagramSizeMax};
 }
 
-void Outbox::send(const Endpoint& to, std::size_t size) {
+void Outbox::send(const Endpoint& to, std::size_t size, const Endpoint& from) {
     const MutableBytes place = datagram();
     INSIST(size <= place.size());
-    transmits_.push_back({to, place.first(size)});
+    transmits_.push_back({to, place.first(size), from});
     byte_count_ += size;
     used_ += size;
 }
 
 void Outbox::send_alone(const Endpoint& to, const Endpoint& from, std::size_t size) {
-    send(to, size);
-    transmits_.back().from = from;
+    send(to, size, from);
     transmits_.back().is_alone = true;
 }
 
-bool Outbox::send_copy(const Endpoint& to, ByteView bytes) {
+bool Outbox::send_copy(const Endpoint& to, ByteView bytes, const Endpoint& from) {
     if (!has_room()) return false;
     std::copy(bytes.begin(), bytes.end(), datagram().begin());
-    send(to, bytes.size());
+    send(to, bytes.size(), from);
     return true;
 }
 

@@ -31,11 +31,11 @@ public:
     // Where to write the next datagram, wire::kDatagramSizeMax bytes; send() keeps it.
     // Precondition: has_room().
     MutableBytes datagram();
-    void send(const Endpoint& to, std::size_t size);
+    void send(const Endpoint& to, std::size_t size, const Endpoint& from = {});
     // The same for a probe, which travels alone: see Transmit.
     void send_alone(const Endpoint& to, const Endpoint& from, std::size_t size);
     // Dropped when there is no room: what is sent so is tried again by its own timer.
-    bool send_copy(const Endpoint& to, ByteView datagram);
+    bool send_copy(const Endpoint& to, ByteView datagram, const Endpoint& from = {});
 
     void verify(VerifyJob job) { verifications_.push_back(std::move(job)); }
     // Empty memory that stays until begin(), for what deliveries view.

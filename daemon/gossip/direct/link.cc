@@ -162,7 +162,8 @@ void DirectLink::add_ack(wire::PlaintextWriter& writer, Instant now) {
 
 std::uint64_t DirectLink::send(ByteView plaintext) {
     std::uint64_t number = 0;
-    core_.outbox.send(facts().at, channel_.seal(plaintext, core_.outbox.datagram(), number));
+    core_.outbox.send(facts().at, channel_.seal(plaintext, core_.outbox.datagram(), number),
+                      facts().local);
     return number;
 }
 

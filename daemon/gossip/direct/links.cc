@@ -26,7 +26,8 @@ bool DirectLinks::reach(const crypto::NodeId& id, std::uint64_t epoch, const Add
                                      : (DirectLink::kRenewAfter + DirectLink::kRetireAfter) / 2;
     if (std::exchange(host.may_have_moved, false) && is_linked) {
         const std::vector<Endpoint> best = addresses();
-        if (!best.empty() && best.front() != link->facts().at)
+        if (!best.empty() &&
+            (best.front() != link->facts().at || handshakes_.would_leave(link->facts().path())))
             dials_.emplace_back(best.front(), id);
     }
     if (!is_linked || link->age(now) >= renew_after) dial(id, host, addresses, now);
@@ -74,7 +75,7 @@ void DirectLinks::note_confirmed(DirectLink& link) {
     Host& host = host_of(facts.peer);
     // The old path may be dead or slow, and later messages must not overtake those that wait there.
     const auto old = links_.find(host.session);
-    if (old != links_.end() && old->second.link.facts().at != facts.at &&
+    if (old != links_.end() && old->second.link.facts().path() != facts.path() &&
         old->second.link.facts().peer_epoch == facts.peer_epoch) {
         old->second.link.sender().pass_routed_to(link.sender());
         update(old->second);

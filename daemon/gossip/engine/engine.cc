@@ -134,7 +134,7 @@ Outputs Engine::handle_datagram(const Endpoint& from, ByteView datagram, Now now
     } else if (!parts_->sources.take(from, now.monotonic, parts_->beacons.is_on_link(from))) {
         core.count(Counter::refused_source_rate);
     } else if (!parts_->departure.has_said_goodbye()) {
-        parts_->handle_unsealed(*type, from, datagram, now);
+        parts_->handle_unsealed(*type, {local, from}, datagram, now);
         if (parts_->handshakes.take_proof())
             parts_->sources.note_member(from, now.monotonic, parts_->beacons.is_on_link(from));
     }

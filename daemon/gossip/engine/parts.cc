@@ -78,9 +78,10 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
         return member != nullptr && !member->is_gone() && member->epoch == run;
     };
     handshakes.is_linked_elsewhere = std::bind_front(&Parts::is_linked_elsewhere, this);
+    handshakes.source_for = std::bind_front(&PathSelector::source_for, &paths);
     paths.is_direct_link_stalled = [this](const Link& link, Instant at) {
         const DirectLink* const beside = direct_links.find(link.id());
-        return beside != nullptr && beside->facts().at == link.at() && beside->is_stalled(at);
+        return beside != nullptr && beside->facts().path() == link.path() && beside->is_stalled(at);
     };
     direct.addresses_of = std::bind_front(&Parts::direct_addresses, this);
     direct_links.take_unsigned = std::bind_front(&DirectLetters::take_unsigned, &direct);
@@ -92,14 +93,15 @@ Engine::Parts::Parts(EngineSetup setup, Now now)
     gate.routes = &router;
 }
 
-void Engine::Parts::handle_unsealed(wire::PacketType type, const Endpoint& from, ByteView datagram,
-                             Now now) {
+void Engine::Parts::handle_unsealed(wire::PacketType type, const NetworkPath& path,
+                                    ByteView datagram, Now now) {
+    const Endpoint& from = path.remote;
     switch (type) {
         case wire::PacketType::hello:
         case wire::PacketType::hello2:
-            return handshakes.handle_hello(from, datagram, now.monotonic);
+            return handshakes.handle_hello(from, datagram, now.monotonic, path.local);
         case wire::PacketType::cookie:
-            return handshakes.handle_cookie(from, datagram, now.monotonic);
+            return handshakes.handle_cookie(from, datagram, now.monotonic, path.local);
         case wire::PacketType::auth_r:
             return handshakes.handle_auth_r(from, datagram, now.monotonic);
         case wire::PacketType::auth_i:
@@ -121,7 +123,8 @@ void Engine::Parts::handle_beacon(const Endpoint& from, ByteView datagram, Now n
     // All who hear a newcomer need not dial it at once: four of them are enough.
     const std::size_t known = membership.alive_count();
     if (known > 4 && core.random.below(known) >= 4) return;
-    overlay.add_hint(hint->at, hint->node, now.monotonic);
+    const Duration delay = hint->is_copy ? Overlay::kHintCopyDelay : 0ms;
+    overlay.add_hint(hint->at, hint->node, now.monotonic + delay);
 }
 
 void Engine::Parts::handle_sealed(const NetworkPath& path, ByteView datagram, Now now) {
@@ -150,12 +153,6 @@ void Engine::Parts::handle_sealed(const NetworkPath& path, ByteView datagram, No
         const auto probe = wire::decode_path_probe(ByteView(plain).first(*opened));
         if (!probe) return core.count(Counter::refused_malformed_frames);
         return paths.handle_probe(*link, path, *probe, now.monotonic);
-    }
-    if (channel.local() != path.local) {
-        channel.set_local(path.local);
-        // A move changes no address that other hosts list.
-        if (path.remote == link->origin() && announced.note_used(path.local))
-            announce_addresses(now.monotonic);
     }
     link->note_received(datagram.size(), now.monotonic);
     if (&channel != &link->current()) link->follow_neighbour(channel, now.monotonic);
@@ -217,7 +214,7 @@ void Engine::Parts::handle_timeout(Now now) {
     handshakes.handle_timeout(now.monotonic);
     if (!departure.has_said_goodbye()) {
         overlay.handle_timeout(now);
-        beacons.handle_timeout(now);
+        beacons.handle_timeout(now, membership.all());
         scan.handle_timeout(now.monotonic);
         sweep.handle_timeout(now.monotonic);
     }
@@ -323,7 +320,9 @@ void Engine::Parts::settle(Now now) {
 void Engine::Parts::begin(Now now) {
     core.outbox.begin();
     skew_found.reset();
-    is_deadline_known = false;
+    if (std::exchange(is_deadline_known, false) && deadline)
+        health.note_lateness(now.monotonic - std::max(*deadline, last_call), now.monotonic);
+    core.grace = health.grace(now.monotonic);
     // We were asleep or starved: what the neighbours sent meanwhile waits to be read, so their
     // silence proves nothing (Lifeguard). Some heartbeat is due within its interval of any call.
     const Instant due = last_call + core.config.link.heartbeat_interval * 11 / 10;
@@ -651,7 +650,7 @@ void Engine::Parts::handle_closed(Instant now) {
 
 void Engine::Parts::open_link(Established established, Now now) {
     const crypto::NodeId id = established.peer;
-    const Endpoint at = established.at;
+    const auto [local, at] = established.path();
     if (departure.has_said_goodbye()) return;
     if (established.is_initiator) overlay.note_reached(id, at);
     const bool is_out = keeping.is_out(id);
@@ -659,7 +658,7 @@ void Engine::Parts::open_link(Established established, Now now) {
         return refuse_link(std::move(established), now);
     const Link* const known = links.find(id);
     if (known == nullptr && !is_out) overlay.make_room(now);
-    if (known != nullptr && known->at() != at) direct_links.note_moved();
+    if (known != nullptr && known->path() != established.path()) direct_links.note_moved();
     bool is_new = false;
     Link* link = links.establish(std::move(established), now.monotonic, is_new);
     handle_closed(now.monotonic);  // a restarted neighbour's old link, before its slot is used
@@ -667,7 +666,9 @@ void Engine::Parts::open_link(Established established, Now now) {
     if (is_out) return is_new ? try_outcast(*link, now) : void();
     overlay.handle_link_up(id, at);
     deliverer.history().note_neighbour(now.monotonic);
-    if (is_new) introduce(*link, now);
+    if (!is_new) return;  // a move changes no address that other hosts list
+    if (announced.note_used(local)) announce_addresses(now.monotonic);
+    introduce(*link, now);
 }
 
 void Engine::Parts::open_direct_link(Established established, Instant now) {
@@ -752,6 +753,7 @@ void Engine::Parts::list_as_linked(Link& link, Instant now) {
 
 void Engine::Parts::learn_addresses(const crypto::NodeId& id, Instant now) {
     if (Link* const link = links.find(id)) list_as_linked(*link, now);
+    if (direct_links.find(id) != nullptr) direct_links.note_moved();
     overlay.add_member(id, now);
 }
 

@@ -15,6 +15,7 @@
 #include "daemon/gossip/messages/repair/inventory.h"
 #include "daemon/gossip/messages/repair/repair.h"
 #include "daemon/gossip/messages/repair/start_queries.h"
+#include "daemon/gossip/neighbour/local_health.h"
 #include "daemon/gossip/neighbour/pings.h"
 #include "daemon/gossip/overlay/beacons.h"
 #include "daemon/gossip/overlay/overlay.h"
@@ -68,7 +69,8 @@ struct Engine::Parts {
     void handle_ack(Link& link, Channel& channel, const wire::Ack& ack, Instant now);
     void handle_heartbeat(Link& link, const wire::Heartbeat& heartbeat, Now now);
     void handle_close(Link& link, const wire::Close& close, Now now);
-    void handle_unsealed(wire::PacketType type, const Endpoint& from, ByteView datagram, Now now);
+    void handle_unsealed(wire::PacketType type, const NetworkPath& path, ByteView datagram,
+                         Now now);
     void handle_beacon(const Endpoint& from, ByteView datagram, Now now);
     void apply(const VerifyDesk::Claim& claim, bool is_valid, Now now);
     void handle_timeout(Now now);
@@ -177,6 +179,7 @@ struct Engine::Parts {
     std::optional<bool> skew_found;   // of the clock, once for the publishes between two inputs
     Instant clock_told_at;
     ClockWatch clock_watch;
+    LocalHealth health;
 };
 
 }  // namespace hearsay::gossip

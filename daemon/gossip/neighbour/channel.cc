@@ -125,7 +125,7 @@ std::optional<Instant> Channel::auth_deadline() const {
 }
 
 void Channel::resend_auth(Outbox& outbox, Instant now) {
-    outbox.send_copy(facts_.at, facts_.auth_i);
+    outbox.send_copy(facts_.at, facts_.auth_i, facts_.local);
     auth_again_at_ = now + kAuthRetry;
 }
 

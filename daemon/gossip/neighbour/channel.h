@@ -51,11 +51,19 @@ private:
     std::size_t count_ = 0;
 };
 
+// The two ends of a way to a neighbour. `local` is an address of this host, without a port.
+struct NetworkPath {
+    Endpoint local;
+    Endpoint remote;
+    bool operator==(const NetworkPath&) const = default;
+};
+
 // What a finished handshake hands over.
 struct Established {
     crypto::NodeId peer;
     std::uint64_t peer_epoch = 0;
     Endpoint at;
+    Endpoint local;  // this host's address, from which all packets of the session leave
     wire::SessionId our_session = 0;    // in packets to us
     wire::SessionId their_session = 0;
     crypto::Secret send_key;
@@ -77,6 +85,7 @@ struct Established {
     std::optional<Duration> round_trip; // of the handshake
     Duration round_trip_max{};          // known even if a packet of it was sent twice
 
+    NetworkPath path() const { return {local, at}; }
     bool uses_removed_secret(const crypto::Network& network) const {
         return std::ranges::none_of(network.secrets, [&](const crypto::Secret& secret) {
             return secret.equals(network_secret);
@@ -115,9 +124,6 @@ public:
     std::size_t seal(ByteView plaintext, MutableBytes out, std::uint64_t& number);
     // The same for a wire::PathProbe, which is never acknowledged.
     std::size_t seal_path_probe(ByteView plaintext, MutableBytes out);
-    // This host's address, to which the session's packets come; unspecified until one has.
-    const Endpoint& local() const { return local_; }
-    void set_local(const Endpoint& local) { local_ = local; }
 
     std::uint64_t next_number() const { return session_.next_counter(); }
     // Whether an ack names only numbers that packets have had.
@@ -160,7 +166,6 @@ private:
     std::size_t seal_as(wire::CodecId codec, ByteView plaintext, MutableBytes out);
 
     Established facts_;
-    Endpoint local_;
     crypto::Session session_;
     Instant opened_at_;
     bool is_confirmed_ = false;

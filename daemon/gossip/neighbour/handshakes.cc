@@ -14,18 +14,36 @@ bool Handshakes::dial(const Endpoint& at, unsigned hello_max, Instant now) {
     if (const auto under_way = dial_of_.find(at); under_way != dial_of_.end())
         return !std::exchange(dials_.at(under_way->second).makes_link, true);
     if (!has_room()) return false;
-    dial_of_.emplace(at, begin_dial(at, hello_max, now).session);
+    dial_of_.emplace(at, begin_dial({{}, at}, hello_max, now).session);
     return true;
 }
 
-void Handshakes::dial_to_move(const Endpoint& at, Instant now) {
-    dial(at, kHellosToSeed, now);
-    if (is_dialling(at)) dials_.at(dial_of_.at(at)).may_move = true;
+// Another dial of that address gives way, since it may have left by the path that has failed.
+void Handshakes::dial_to_move(const NetworkPath& path, Instant now) {
+    if (is_moving_to(path)) return;
+    if (const auto other = dial_of_.find(path.remote); other != dial_of_.end())
+        erase_dial(dials_.find(other->second));
+    if (!has_room()) return;
+    Dial& dial = begin_dial(path, kHellosToSeed, now);
+    dial.may_move = true;
+    dial_of_.emplace(path.remote, dial.session);
+}
+
+bool Handshakes::is_moving_to(const NetworkPath& path) const {
+    const auto found = dial_of_.find(path.remote);
+    if (found == dial_of_.end()) return false;
+    const Dial& dial = dials_.at(found->second);
+    return dial.may_move && dial.local == path.local;
+}
+
+bool Handshakes::would_leave(const NetworkPath& path) const {
+    const Endpoint source = source_for(path.remote, 0);
+    return source != Endpoint{} && source != path.local;
 }
 
 void Handshakes::dial_direct(const Endpoint& at, const crypto::NodeId& host, Instant now) {
     if (dials_.size() - dial_of_.size() >= kDirectDialsMax) return;
-    Dial& dial = begin_dial(at, 4, now);
+    Dial& dial = begin_dial({{}, at}, 4, now);
     dial.makes_link = false;
     dial.direct_to = host;
 }
@@ -36,16 +54,17 @@ std::map<wire::SessionId, Handshakes::Dial>::iterator Handshakes::erase_dial(
     return dials_.erase(dial);
 }
 
-Handshakes::Dial& Handshakes::begin_dial(const Endpoint& at, unsigned hello_max, Instant now) {
+Handshakes::Dial& Handshakes::begin_dial(const NetworkPath& path, unsigned hello_max, Instant now) {
     Dial dial;
-    dial.at = at;
+    dial.at = path.remote;
+    dial.local = path.local;
     dial.ephemeral = crypto::Ephemeral::make(core_.random);
     core_.random.fill(dial.nonce.mutable_view());
     dial.session = core_.random.next();
     dial.hello_max = hello_max;
     dial.pause = kRetryFirst;
     dial.begun_at = now;
-    dial.expires_at = now + kDialWait;
+    dial.expires_at = now + kDialWait + core_.grace;
     send_hello(dial, now);
     due_at_ = earliest(due_at_, dial.again_at);
     const wire::SessionId session = dial.session;
@@ -71,7 +90,7 @@ void Handshakes::knock(const Endpoint& at, std::size_t secret_place) {
         hello.session = core_.random.next();
         hello.ephemeral = crypto::Ephemeral::make(core_.random).public_key;
     }
-    core_.outbox.send_copy(at, make_hello(*knock_, secret_place));
+    core_.outbox.send_copy(at, make_hello(*knock_, secret_place), source_for(at, 0));
 }
 
 void Handshakes::knock(const Endpoint& at) {
@@ -94,7 +113,9 @@ void Handshakes::send_hello(Dial& dial, Instant now) {
     hello.session = dial.session;
     hello.nonce = dial.nonce;
     hello.ephemeral = dial.ephemeral.public_key;
-    core_.outbox.send_copy(dial.at, make_hello(hello, dial.secret_place));
+    core_.outbox.send_copy(
+        dial.at, make_hello(hello, dial.secret_place),
+        dial.local != Endpoint{} ? dial.local : source_for(dial.at, dial.hello_count));
     ++dial.hello_count;
     dial.sent_at = now;
     if (dial.hello_max >= kHellosToSeed)
@@ -149,7 +170,8 @@ bool Handshakes::has_codec_for(const Peer& peer, const Endpoint& at) {
     return false;
 }
 
-void Handshakes::handle_cookie(const Endpoint& from, ByteView datagram, Instant now) {
+void Handshakes::handle_cookie(const Endpoint& from, ByteView datagram, Instant now,
+                               const Endpoint& local) {
     const auto reply = wire::parse_cookie(datagram);
     if (!reply) {
         core_.count(Counter::refused_malformed_packet);
@@ -173,10 +195,11 @@ void Handshakes::handle_cookie(const Endpoint& from, ByteView datagram, Instant 
     hello.ephemeral = dial.ephemeral.public_key;
     hello.cookie = reply->cookie;
     dial.hello2 = make_hello(hello, dial.secret_place);
-    core_.outbox.send_copy(dial.at, dial.hello2);
+    dial.local = local;
+    core_.outbox.send_copy(dial.at, dial.hello2, local);
     dial.begun_at = now;
     dial.again_at = soon_again(dial, now);
-    dial.expires_at = now + kDialWait;
+    dial.expires_at = now + kDialWait + core_.grace;
     due_at_ = earliest(due_at_, dial.again_at);
 }
 
@@ -227,12 +250,13 @@ void Handshakes::handle_verdict(std::uint64_t key, bool is_valid) {
     due_at_ = find_deadline();
 }
 
-Established Handshakes::facts_of(const Peer& peer, const Endpoint& at,
+Established Handshakes::facts_of(const Peer& peer, const NetworkPath& path,
                                  std::size_t secret_place) const {
     Established facts;
     facts.peer = peer.payload.node;
     facts.peer_epoch = peer.payload.epoch;
-    facts.at = at;
+    facts.at = path.remote;
+    facts.local = path.local;
     const bool do_both_have_aes =
         core_.aes_sealer != nullptr && (peer.payload.flags & wire::kFlagAesGcm) != 0;
     facts.sealer = do_both_have_aes ? core_.aes_sealer : core_.sealer;
@@ -265,7 +289,7 @@ void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid)
     if (!is_direct && !dial.may_move && is_linked_elsewhere &&
         is_linked_elsewhere({dial.at, peer.node}, peer.epoch, dial.peer.read_at))
         return;
-    Established facts = facts_of(dial.peer, dial.at, dial.secret_place);
+    Established facts = facts_of(dial.peer, {dial.local, dial.at}, dial.secret_place);
     facts.our_session = session;
     facts.their_session = dial.their_session;
     facts.send_key = std::move(dial.keys->session_initiator);
@@ -279,7 +303,7 @@ void Handshakes::finish_dial(wire::SessionId session, Dial& dial, bool is_valid)
         seal_auth(crypto::Role::initiator, dial.keys->handshake_initiator, dial.keys->transcript,
                   dial.ephemeral.public_key, dial.theirs, is_direct);
     facts.auth_i.insert(facts.auth_i.end(), sealed.begin(), sealed.end());
-    core_.outbox.send_copy(dial.at, facts.auth_i);
+    core_.outbox.send_copy(dial.at, facts.auth_i, dial.local);
     if (!has_codec_for(dial.peer, dial.at)) return fail(dial, FailedDial::Why::refused);
     established_.push_back(std::move(facts));
 }
@@ -303,7 +327,7 @@ void Handshakes::handle_timeout(Instant now) {
             if (dial.hello2.empty()) {
                 send_hello(dial, now);
             } else {
-                core_.outbox.send_copy(dial.at, dial.hello2);
+                core_.outbox.send_copy(dial.at, dial.hello2, dial.local);
                 dial.again_at = soon_again(dial, now);
             }
         }
@@ -320,7 +344,8 @@ void Handshakes::handle_timeout(Instant now) {
 std::size_t Handshakes::hopeful_dials(Instant now) const {
     return static_cast<std::size_t>(std::count_if(dials_.begin(), dials_.end(), [&](auto& entry) {
         const Dial& dial = entry.second;
-        return dial.makes_link && (!dial.hello2.empty() || now - dial.begun_at < kAnswerExpected);
+        return dial.makes_link &&
+               (!dial.hello2.empty() || now - dial.begun_at < kAnswerExpected + core_.grace);
     }));
 }
 
@@ -364,7 +389,8 @@ std::optional<std::size_t> Handshakes::secret_of(const wire::Hello& hello, const
     return std::nullopt;
 }
 
-void Handshakes::handle_hello(const Endpoint& from, ByteView datagram, Instant now) {
+void Handshakes::handle_hello(const Endpoint& from, ByteView datagram, Instant now,
+                              const Endpoint& local) {
     const auto hello = wire::parse_hello(datagram);
     if (!hello) {
         core_.count(Counter::refused_malformed_packet);
@@ -377,22 +403,22 @@ void Handshakes::handle_hello(const Endpoint& from, ByteView datagram, Instant n
         const wire::CookieReply reply{
             hello->session, hello->nonce,
             cookies_.make(from, hello->nonce, hello->ephemeral, now)};
-        core_.outbox.send_copy(from, wire::write_cookie(reply));
+        core_.outbox.send_copy(from, wire::write_cookie(reply), local);
         return;
     }
     if (!cookies_.check(hello->cookie, from, hello->nonce, hello->ephemeral, now)) {
         core_.count(Counter::refused_bad_cookie);
         return;
     }
-    answer_hello2(from, datagram, *hello, *secret_place, now);
+    answer_hello2({local, from}, datagram, *hello, *secret_place, now);
 }
 
-void Handshakes::answer_hello2(const Endpoint& from, ByteView datagram, const wire::Hello& hello,
+void Handshakes::answer_hello2(const NetworkPath& path, ByteView datagram, const wire::Hello& hello,
                                std::size_t secret_place, Instant now) {
     if (const auto known = accept_of_.find(hello.nonce); known != accept_of_.end()) {
         const Accept& accept = accepts_.at(known->second);
-        if (accept.at == from && accept.their_session == hello.session)
-            core_.outbox.send_copy(from, accept.auth_r);
+        if (accept.at == path.remote && accept.their_session == hello.session)
+            core_.outbox.send_copy(accept.at, accept.auth_r, accept.local);
         return;
     }
     if (!accept_rate_.take(1, now)) {
@@ -408,7 +434,8 @@ void Handshakes::answer_hello2(const Endpoint& from, ByteView datagram, const wi
         erase_accept(oldest->first);
     }
     Accept accept;
-    accept.at = from;
+    accept.at = path.remote;
+    accept.local = path.local;
     accept.nonce = hello.nonce;
     accept.theirs = hello.ephemeral;
     accept.ephemeral = crypto::Ephemeral::make(core_.random);
@@ -430,7 +457,7 @@ void Handshakes::answer_hello2(const Endpoint& from, ByteView datagram, const wi
     const Bytes sealed = seal_auth(crypto::Role::responder, accept.keys.handshake_responder,
                                    transcript, hello.ephemeral, accept.ephemeral.public_key, true);
     accept.auth_r.insert(accept.auth_r.end(), sealed.begin(), sealed.end());
-    core_.outbox.send_copy(from, accept.auth_r);
+    core_.outbox.send_copy(accept.at, accept.auth_r, accept.local);
     accept_of_.emplace(accept.nonce, session);
     due_at_ = earliest(due_at_, accept.expires_at);
     accepts_.emplace(session, std::move(accept));
@@ -469,7 +496,7 @@ void Handshakes::finish_accept(wire::SessionId session, Accept& accept, bool is_
         return;
     }
     if (!has_codec_for(accept.peer, accept.at)) return;
-    Established facts = facts_of(accept.peer, accept.at, accept.secret_place);
+    Established facts = facts_of(accept.peer, {accept.local, accept.at}, accept.secret_place);
     facts.our_session = session;
     facts.their_session = accept.their_session;
     facts.round_trip_max = accept.peer.read_at - (accept.expires_at - kAcceptWait);

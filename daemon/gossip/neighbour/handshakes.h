@@ -56,14 +56,22 @@ public:
     // Returns whether this run of the host has a working link at another address. A new session
     // would move that link, so the dial ends without one, unless it is a dial_to_move().
     std::function<bool(const Identity&, std::uint64_t epoch, Instant now)> is_linked_elsewhere;
+    // Returns this host's address from which to send to a place after so many unanswered HELLOs.
+    // An unspecified one leaves the choice to the host.
+    std::function<Endpoint(const Endpoint& to, unsigned unanswered)> source_for =
+        [](const Endpoint&, unsigned) { return Endpoint{}; };
 
     Handshakes(Core& core, VerifyDesk& desk);
 
     // `hello_max` 1 sends a single HELLO whatever happens: for places only hinted at. False when
     // that place is being dialled already or kDialsMax are.
     bool dial(const Endpoint& at, unsigned hello_max, Instant now);
-    // The same, but if a neighbour answers there, its link moves to that address.
-    void dial_to_move(const Endpoint& at, Instant now);
+    // The same, but if a neighbour answers there, its link moves to that path. Its local
+    // address may be unspecified.
+    void dial_to_move(const NetworkPath& path, Instant now);
+    bool is_moving_to(const NetworkPath& path) const;
+    // Returns whether a new dial would take another path than this one.
+    bool would_leave(const NetworkPath& path) const;
     // One HELLO, for which nothing is kept: whoever answers it is told by take_answers() and can
     // then be dialled. All knocks are one packet, so any of the places may answer for any other.
     void knock(const Endpoint& at, std::size_t secret_place);
@@ -81,8 +89,11 @@ public:
     // be on its way.
     std::size_t hopeful_dials(Instant now) const;
 
-    void handle_hello(const Endpoint& from, ByteView datagram, Instant now);  // and HELLO2
-    void handle_cookie(const Endpoint& from, ByteView datagram, Instant now);
+    // `local`: the address of this host to which the datagram was sent. HELLO2 is a hello too.
+    void handle_hello(const Endpoint& from, ByteView datagram, Instant now,
+                      const Endpoint& local = {});
+    void handle_cookie(const Endpoint& from, ByteView datagram, Instant now,
+                       const Endpoint& local = {});
     void handle_auth_r(const Endpoint& from, ByteView datagram, Instant now);
     void handle_auth_i(const Endpoint& from, ByteView datagram, Instant now);
     void handle_verdict(std::uint64_t key, bool is_valid);
@@ -109,6 +120,7 @@ private:
     };
     struct Dial {
         Endpoint at;
+        Endpoint local;  // unspecified until the cookie has come, except for a move
         crypto::Ephemeral ephemeral;
         crypto::Nonce nonce;
         wire::SessionId session = 0;
@@ -132,6 +144,7 @@ private:
     };
     struct Accept {
         Endpoint at;
+        Endpoint local;
         crypto::Nonce nonce;
         crypto::EphemeralKey theirs;
         crypto::Ephemeral ephemeral;
@@ -144,17 +157,17 @@ private:
         Peer peer;
     };
 
-    static Instant soon_again(const Dial& dial, Instant now) {
-        return now + std::max<Duration>(kRetryQuick, (now - dial.begun_at) / 4);
+    Instant soon_again(const Dial& dial, Instant now) const {
+        return now + std::max<Duration>(kRetryQuick, (now - dial.begun_at + core_.grace) / 4);
     }
-    Dial& begin_dial(const Endpoint& at, unsigned hello_max, Instant now);
+    Dial& begin_dial(const NetworkPath& path, unsigned hello_max, Instant now);
     std::map<wire::SessionId, Dial>::iterator erase_dial(
         std::map<wire::SessionId, Dial>::iterator dial);
     Bytes make_hello(wire::Hello hello, std::size_t secret_place) const;
     void send_hello(Dial& dial, Instant now);
     std::optional<std::size_t> secret_of(const wire::Hello& hello, const Endpoint& from,
                                          Instant now);
-    void answer_hello2(const Endpoint& from, ByteView datagram, const wire::Hello& hello,
+    void answer_hello2(const NetworkPath& path, ByteView datagram, const wire::Hello& hello,
                        std::size_t secret_place, Instant now);
     Bytes seal_auth(crypto::Role role, const crypto::Secret& key, const crypto::Hash& transcript,
                     const crypto::EphemeralKey& initiator, const crypto::EphemeralKey& responder,
@@ -166,7 +179,7 @@ private:
     bool has_codec_for(const Peer& peer, const Endpoint& at);
     void finish_dial(wire::SessionId session, Dial& dial, bool is_valid);
     void finish_accept(wire::SessionId session, Accept& accept, bool is_valid);
-    Established facts_of(const Peer& peer, const Endpoint& at, std::size_t secret_place) const;
+    Established facts_of(const Peer& peer, const NetworkPath& path, std::size_t secret_place) const;
     void fail(const Dial& dial, FailedDial::Why why);
     void erase_accept(wire::SessionId session);
     std::optional<Instant> find_deadline() const;

@@ -42,7 +42,7 @@ Link::Link(Core& core, std::size_t slot, Established established, Instant now)
       is_chosen_(established.is_initiator),
       is_leaf_(established.is_leaf),
       origin_(established.at),
-      measured_at_(established.at),
+      measured_path_(established.path()),
       path_(established.datagram_size),
       served_since_(now),
       clean_from_(now + kCleanAfterOpening),
@@ -70,11 +70,12 @@ void Link::add_channel(Established established, Instant now) {
     wants_whole_paths_ = false;
     bundles_received_.reset();  // the neighbour may count its bundles anew
     const Established& old = current().facts();
+    const bool is_same_path = old.path() == established.path();
     const bool met = now - current().opened_at() < kMeetingTime &&
-                     old.is_initiator != established.is_initiator && old.at == established.at;
+                     old.is_initiator != established.is_initiator && is_same_path;
     const bool new_initiator_is_higher = established.is_initiator == (core_.self_id > id_);
     const bool prefers_new = !met || new_initiator_is_higher;
-    if (old.at != established.at) last_received_ = now;  // the old path may be dead
+    if (!is_same_path) last_received_ = now;  // the old path may be dead
     auto channel = std::make_unique<Channel>(std::move(established), now);
     if (prefers_new) {
         for (auto& other : channels_) other->retire(now + kRetireAfter);
@@ -90,8 +91,8 @@ void Link::add_channel(Established established, Instant now) {
 // What was learnt of the old path says nothing of the new one (RFC 9000 section 9.4).
 void Link::follow_move(Instant now) {
     const Established& facts = preferred().facts();
-    if (facts.at == measured_at_) return;
-    measured_at_ = facts.at;
+    if (facts.path() == measured_path_) return;
+    measured_path_ = facts.path();
     ++moves_;
     round_trip_ = {};
     if (facts.round_trip) round_trip_.add_sample(*facts.round_trip, Duration::zero());
@@ -127,7 +128,7 @@ void Link::tell_of_path(EventKind kind) {
     Event event;
     event.kind = kind;
     event.member = id_;
-    event.at = measured_at_;
+    event.at = measured_path_.remote;
     core_.outbox.tell(std::move(event));
 }
 
@@ -463,7 +464,7 @@ Instant Link::find_deadline() const {
     next = earliest(next, extras_.next_deadline(round_trip_));
     next = earliest(next, current().opened_at() + kKeyAgeMax);
     const Instant probing = std::max(last_received_ + timing.probe_after, next_asking_);
-    next = earliest(next, std::min(probing, last_received_ + timing.dead_after));
+    next = earliest(next, std::min(probing, dead_at()));
     for (const auto& channel : channels_) {
         next = earliest(next, channel->ack_deadline());
         next = earliest(next, channel->auth_deadline());
@@ -602,7 +603,7 @@ void Link::fill_control(wire::PlaintextWriter& writer, Now now) {
         add_heartbeat(writer, now, is_silent || reply_asked_);
         reply_due_ = false;
         reply_asked_ = false;
-        next_asking_ = now.monotonic + kAskInterval;
+        next_asking_ = now.monotonic + kAskInterval + core_.grace / 4;
         if (is_heartbeat_due(now.monotonic)) set_next_heartbeat(now.monotonic);
     }
     if (may_send_extras())
@@ -707,9 +708,9 @@ std::uint64_t Link::send(Channel& channel, ByteView plaintext, bool is_alone) {
     std::uint64_t number = 0;
     const std::size_t size = channel.seal(plaintext, core_.outbox.datagram(), number);
     if (is_alone)
-        core_.outbox.send_alone(channel.facts().at, {}, size);
+        core_.outbox.send_alone(channel.facts().at, channel.facts().local, size);
     else
-        core_.outbox.send(channel.facts().at, size);
+        core_.outbox.send(channel.facts().at, size, channel.facts().local);
     ++packets_sent_;
     bytes_sent_ += size;
     return number;
@@ -765,7 +766,7 @@ bool Link::flush(ChunkStore& store, ChunkEncodings& encodings, Now now) {
         channel->write_ack(writer, now.monotonic);
         std::uint64_t number = 0;
         const std::size_t size = channel->seal(writer.written(), core_.outbox.datagram(), number);
-        core_.outbox.send(channel->facts().at, size);
+        core_.outbox.send(channel->facts().at, size, channel->facts().local);
     }
     if (preferred().recovery().in_flight() + extras_.in_flight() == 0)
         preferred().recovery().flow_control().note_idle(now.monotonic);

@@ -25,13 +25,6 @@ inline std::uint64_t microseconds(Instant at) {
         std::chrono::duration_cast<std::chrono::microseconds>(at.time_since_epoch()).count());
 }
 
-// The two ends of a way to a neighbour. `local` is an address of this host, without a port.
-struct NetworkPath {
-    Endpoint local;
-    Endpoint remote;
-    bool operator==(const NetworkPath&) const = default;
-};
-
 // One neighbour: its sessions, what waits to be sent to it, and how alive it is.
 //
 // Bounds: kChunksQueuedMax names of new chunks, as many of those that the neighbour catches up on,
@@ -86,7 +79,7 @@ public:
     // The address at which the link has opened. It differs from at() once the link has moved.
     const Endpoint& origin() const { return origin_; }
     // On which packets leave now. That is the former path until a move is confirmed.
-    NetworkPath path() const { return {preferred().local(), preferred().facts().at}; }
+    NetworkPath path() const { return preferred().facts().path(); }
     std::uint64_t moves() const { return moves_; }
     // `size`: of the plaintext. The probe is dropped if the outbox is full.
     void send_path_probe(const NetworkPath& path, const wire::PathProbe& probe,
@@ -214,8 +207,10 @@ public:
         if (is_catch_up(batch)) catching_up_until_ = now + kSlowAfter;
     }
     // No heartbeat of the neighbour is overdue.
-    bool is_heard(Instant now) const { return silence(now) < core_.config.link.probe_after; }
-    bool is_dead(Instant now) const { return now - last_received_ >= core_.config.link.dead_after; }
+    bool is_heard(Instant now) const {
+        return silence(now) < core_.config.link.probe_after + core_.grace;
+    }
+    bool is_dead(Instant now) const { return now >= dead_at(); }
     // The far end has proved that it lived: it finished a handshake we answered, or spoke in the
     // session. One that had no room for our link says nothing by its silence.
     bool was_alive() const { return current().is_confirmed() || packets_received_ > 0; }
@@ -275,6 +270,7 @@ private:
     mutable std::optional<Instant> deadline_;  // unset: to be found again
 
     Instant find_deadline() const;
+    Instant dead_at() const { return last_received_ + core_.config.link.dead_after + core_.grace; }
     bool reads(wire::Extra extra) const { return (extras_read_ & wire::bit_of(extra)) != 0; }
     bool is_own(const StoredBatch& batch) const {
         return batch.first_from == 0 && batch.header.publisher == core_.self_id;
@@ -336,7 +332,7 @@ private:
     std::vector<std::unique_ptr<Channel>> channels_;  // the one we send in first
     Instant rekey_at_;
     Endpoint origin_;
-    Endpoint measured_at_;  // the address of the path that the following describe
+    NetworkPath measured_path_;  // which the following describe
     RoundTrip round_trip_;
     PathSize path_;
     BlackHoleDetector black_holes_;

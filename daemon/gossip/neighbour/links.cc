@@ -171,7 +171,7 @@ void Links::handle_timeout(Now now) {
 // was the only one proves nothing either way.
 bool Links::hears_others(const Link& silent, Instant now) {
     const config::Link& timing = core_.config.link;
-    const Duration recently = timing.dead_after - timing.heartbeat_interval * 6 / 5;
+    const Duration recently = timing.dead_after + core_.grace - timing.heartbeat_interval * 6 / 5;
     bool has_others = false;
     for (const auto& link : slots_) {
         if (!link || link.get() == &silent || !link->was_alive()) continue;

@@ -80,8 +80,9 @@ std::optional<Beacons::Hint> Beacons::handle(const Endpoint& from, ByteView data
         return std::nullopt;
     }
     const Endpoint at = from.with_port(beacon->port);
+    const bool is_copy = newest != newest_.end() && beacon->wall_ms == newest->second.wall_ms;
     note(*beacon, at, interface->index, now.monotonic);
-    return Hint{beacon->node, at};
+    return Hint{beacon->node, at, is_copy};
 }
 
 // Of our network, under one of its secrets.
@@ -148,25 +149,46 @@ bool Beacons::has_place_to_send() const {
                        [](const Interface& interface) { return interface.is_multicast; });
 }
 
-void Beacons::handle_timeout(Now now) {
+void Beacons::handle_timeout(Now now, const Members& members) {
     if (!has_place_to_send() || next_at_ > now.monotonic) return;
-    send(now.wall);
-    const Duration next = pause(now.monotonic);
+    const Crowds crowds = count_crowds(members);
+    send(now.wall, crowds);
+    const Duration next = pause(now.monotonic, crowds);
     ++sent_;
     next_at_ = now.monotonic + core_.random.between(next * 8 / 10, next * 12 / 10);
 }
 
-Duration Beacons::pause(Instant now) const {
+Beacons::Crowds Beacons::count_crowds(const Members& members) const {
+    Crowds crowds;
+    for (const auto& [id, member] : members) {
+        if (member.is_gone()) continue;
+        for (const Endpoint& at : member.presence().addresses) {
+            // Hosts of containers have the same addresses on their bridges.
+            const Interface* const interface = is_own(at) ? nullptr : interface_of(at);
+            if (interface == nullptr || !interface->is_multicast) continue;
+            ++crowds[interface->index];
+            break;
+        }
+    }
+    return crowds;
+}
+
+// A host that has just started has heard few of the members on its LAN yet.
+Duration Beacons::pause(Instant now, const Crowds& crowds) const {
     const Duration interval = core_.config.discovery.beacon_interval;
     if (sent_ < kFirstPauses.size()) return std::min(kFirstPauses[sent_], interval);
-    const auto heard = std::count_if(newest_.begin(), newest_.end(), [&](const auto& entry) {
+    std::int64_t heard = std::count_if(newest_.begin(), newest_.end(), [&](const auto& entry) {
         return now - entry.second.last <= kSilence;
     });
+    for (const auto& [index, count] : crowds) heard = std::max(heard, count);
     return std::clamp(interval * heard / kNodesAtInterval, interval, std::max(interval, kPauseMax));
 }
 
 // An interface that has addresses of one family only is never left out.
-bool Beacons::is_turn_of(const Interface& interface) const {
+bool Beacons::is_turn_of(const Interface& interface, const Crowds& crowds) const {
+    const auto crowd = crowds.find(interface.index);
+    const bool is_crowded = crowd != crowds.end() && crowd->second > kNodesAtInterval;
+    if (is_crowded && sent_ > 0 && sent_ <= kFirstPauses.size()) return false;
     if (sent_ < kFirstPauses.size()) return true;
     if (interface.address.is_ipv4() == (sent_ % 2 == 0)) return true;
     return std::none_of(interfaces_.begin(), interfaces_.end(), [&](const Interface& other) {
@@ -175,7 +197,7 @@ bool Beacons::is_turn_of(const Interface& interface) const {
     });
 }
 
-void Beacons::send(WallTime wall) {
+void Beacons::send(WallTime wall, const Crowds& crowds) {
     wire::Beacon beacon;
     beacon.port = core_.self.port;
     beacon.network_tag = crypto::network_tag(core_.network.id);
@@ -187,7 +209,7 @@ void Beacons::send(WallTime wall) {
     std::set<std::pair<std::uint32_t, bool>> done;  // an interface may have many addresses
     for (const Interface& interface : interfaces_) {
         const bool is_ipv4 = interface.address.is_ipv4();
-        if (!interface.is_multicast || !is_turn_of(interface)) continue;
+        if (!interface.is_multicast || !is_turn_of(interface, crowds)) continue;
         if (!done.emplace(interface.index, is_ipv4).second) continue;
         Endpoint group = is_ipv4 ? kGroup4 : kGroup6;
         group.scope = interface.index;

@@ -5,6 +5,7 @@
 
 #include "daemon/gossip/core/core.h"
 #include "daemon/gossip/core/rate_limit.h"
+#include "daemon/gossip/statements/member.h"
 #include "daemon/gossip/types/discovery_snapshot.h"
 #include "wire/packet.h"
 
@@ -21,6 +22,9 @@ namespace hearsay::gossip {
 //
 // The first beacons go over IPv4 and IPv6, then the two take turns: two hosts that could hear each
 // other by one of them only still do, and everybody is sent half.
+//
+// Each beacon wakes every host of its LAN. So the quick ones that follow the first are left out on
+// a LAN where this host already knows more than kNodesAtInterval members.
 class Beacons {
 public:
     static constexpr double kRate = 200;
@@ -39,13 +43,14 @@ public:
     struct Hint {
         crypto::NodeId node;
         Endpoint at;
+        bool is_copy = false;  // the same beacon has come by another family or interface
     };
     std::optional<Hint> handle(const Endpoint& from, ByteView datagram, Now now);
     // The node of the last Hint has been gone since then. It did answer its beacons of before, so
     // HeardSnapshot::span begins anew.
     void note_return(const crypto::NodeId& node, Instant gone_since);
 
-    void handle_timeout(Now now);
+    void handle_timeout(Now now, const Members& members = {});
     std::optional<Instant> next_deadline() const;
 
     std::vector<EarSnapshot> ears(Instant now) const;
@@ -74,10 +79,13 @@ private:
 
     bool is_ours(const wire::Beacon& beacon, const Endpoint& from, Instant now);
     void note(const wire::Beacon& beacon, const Endpoint& at, std::uint32_t interface, Instant now);
-    void send(WallTime wall);
-    bool is_turn_of(const Interface& interface) const;
+    // How many living members have an address on each interface, by its index.
+    using Crowds = std::map<std::uint32_t, std::int64_t>;
+    Crowds count_crowds(const Members& members) const;
+    void send(WallTime wall, const Crowds& crowds);
+    bool is_turn_of(const Interface& interface, const Crowds& crowds) const;
     bool has_place_to_send() const;
-    Duration pause(Instant now) const;
+    Duration pause(Instant now, const Crowds& crowds) const;
 
     Core& core_;
     std::vector<Interface> interfaces_;

@@ -116,8 +116,8 @@ void Overlay::add(const Endpoint& at, LearntFrom source, std::optional<crypto::N
     if (is_new || next < candidate.next_try) schedule(at, candidate, next);
 }
 
-void Overlay::add_hint(const Endpoint& at, const crypto::NodeId& named, Instant now) {
-    add(at, LearntFrom::beacon, std::nullopt, now);
+void Overlay::add_hint(const Endpoint& at, const crypto::NodeId& named, Instant from) {
+    add(at, LearntFrom::beacon, std::nullopt, from);
     if (const auto found = candidates_.find(at); found != candidates_.end())
         found->second.named = named;
 }
@@ -306,6 +306,8 @@ void Overlay::note_reached(const crypto::NodeId& id, const Endpoint& at) {
 bool Overlay::is_pointless(const Endpoint& at, const Candidate& candidate, Instant now) const {
     if (links_.is_linked_at(at) || (handshakes_.is_dialling(at) && !candidate.is_urged))
         return true;
+    if (is_hint(candidate) && candidate.named && links_.find(*candidate.named) != nullptr)
+        return true;
     if (!candidate.id) return false;
     const Member* const member = membership_.find(*candidate.id);
     if (links_.find(*candidate.id) != nullptr) return !candidate.is_urged;
@@ -357,7 +359,9 @@ bool Overlay::is_owner_alive(const Candidate& candidate) const {
 bool Overlay::may_follow_hint(const Endpoint& at, Instant now) {
     std::erase_if(hinted_, [&](const auto& entry) { return entry.second <= now; });
     if (hinted_.size() >= kHintedMax) return false;
-    return hinted_.try_emplace(at.with_port(0), now + kHintPause).second;
+    if (!hinted_.try_emplace(at.with_port(0), now + kHintPause).second) return false;
+    hints_paid_at_ = std::max(hints_paid_at_, now) + kHintInterval;
+    return true;
 }
 
 void Overlay::handle_timeout(Now now) {
@@ -389,6 +393,12 @@ void Overlay::dial_due(Instant now) {
             schedule(at, candidate, now + core_.random.between(4s, 6s));
             continue;
         }
+        const Instant turn = hints_paid_at_ - (kHintBurst - 1) * kHintInterval;
+        if (is_hint(candidate) && now < turn) {
+            // All that wait share one wake-up, in a random order.
+            schedule(at, candidate, turn + core_.random.between(0us, 100us));
+            continue;
+        }
         if (is_hint(candidate) && !may_follow_hint(at, now)) {
             schedule(at, candidate, now + core_.random.between(kHintPause, 2 * kHintPause));
             continue;
@@ -396,7 +406,7 @@ void Overlay::dial_due(Instant now) {
         if (!core_.outbox.has_room()) return;
         candidate.tried_at = now;
         if (std::exchange(candidate.is_urged, false))
-            handshakes_.dial_to_move(at, now);
+            handshakes_.dial_to_move({{}, at}, now);
         else
             handshakes_.dial(at, hellos_for(candidate), now);
         // The result of the dial reschedules it; this only outlasts the dial.

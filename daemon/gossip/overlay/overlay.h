@@ -46,7 +46,9 @@ namespace hearsay::gossip {
 //
 // A candidate is a place that was named to us, with whoever named it: a seed for ever, a member's
 // own signed presence, a beacon (a hint: it may be a spoofed one, so its address gets a single
-// HELLO per kHintPause, however many beacons name it). Failed dials back off up to kBackoffMax.
+// HELLO per kHintPause, however many beacons name it). Hosts that start together hear each other
+// before they know any member, and one link would tell them of all. So kHintBurst hints are
+// followed at once, and then one in each kHintInterval. Failed dials back off up to kBackoffMax.
 // While this node has a link, a place that no person has named and whose owner is not alive is
 // given up after kLostAfter. A few of those are dialled in turn for ever (LostPlaces).
 //
@@ -63,6 +65,10 @@ public:
     static constexpr std::size_t kAvoidedMax = 1024;
     static constexpr std::size_t kHintedMax = 1024;
     static constexpr Duration kHintPause = std::chrono::seconds(5);
+    static constexpr int kHintBurst = 3;
+    static constexpr Duration kHintInterval = std::chrono::seconds(1);
+    // By then the first copy of a beacon has led to a link, unless its way is blocked.
+    static constexpr Duration kHintCopyDelay = std::chrono::milliseconds(100);
     // A hint that led nowhere so often is nothing to keep; the next beacon brings it back.
     static constexpr unsigned kHintTries = 4;
     static constexpr Duration kBackoffFirst = std::chrono::seconds(1);
@@ -103,7 +109,8 @@ public:
 
     // `id`, if known, saves dialling a place whose owner is linked already.
     void add(const Endpoint& at, LearntFrom source, std::optional<crypto::NodeId> id, Instant now);
-    void add_hint(const Endpoint& at, const crypto::NodeId& named, Instant now);
+    // It is not followed before `from`.
+    void add_hint(const Endpoint& at, const crypto::NodeId& named, Instant from);
     // A member's presence is new: dialled if rule 1 or Sites asks for it.
     void add_member(const crypto::NodeId& id, Instant now);
     void handle_link_up(const crypto::NodeId& id, const Endpoint& at);
@@ -267,6 +274,7 @@ private:
     LostPlaces lost_;
     Instant dial_lost_at_;
     std::map<Endpoint, Instant> hinted_;  // addresses that had a HELLO for a hint, until when
+    Instant hints_paid_at_;               // each that is followed adds kHintInterval
     std::map<crypto::NodeId, Instant> full_;
     struct Turned {
         Instant first;

@@ -132,7 +132,7 @@ bool Sweep::go_on(const crypto::NodeId& id, Probe& probe, bool is_counted, Insta
         return false;
     }
     if (!core_.outbox.has_room()) return true;
-    probe.again_at = now + kTryPause;
+    probe.again_at = now + kTryPause + core_.grace / kTries;
     if (probe.addresses.empty()) return true;
     // Every other HELLO goes to the likeliest address.
     const std::size_t place = probe.sent % 2 == 0 ? 0 : (probe.sent + 1) / 2;

@@ -25,7 +25,7 @@ public:
     const NetworkPath& other() const { return other_; }
     // As last measured. Precondition: the verdict was to move.
     const PathQuality& other_quality() const { return other_quality_; }
-    bool is_outdated(const Link& link) const { return link.at() != current_.remote; }
+    bool is_outdated(const Link& link) const { return link.current().facts().path() != current_; }
 
     // Preconditions as for PathMeter::handle_timeout().
     Verdict handle_timeout(Link& link, std::uint64_t random_token, Instant now);

@@ -35,19 +35,28 @@ bool PathSelector::is_allowed(const Interface& interface) const {
            (chosen.empty() || std::ranges::count(chosen, interface.name) > 0);
 }
 
+bool PathSelector::is_attached(const Endpoint& at) const {
+    return std::ranges::any_of(interfaces_, [&](const auto& each) { return each.contains(at); });
+}
+
 // Several retransmissions, or one request for a heartbeat, have gone unanswered.
 bool PathSelector::is_failing(const Link& link, Instant now) const {
     const Duration silence = link.silence(now);
-    if (silence >= core_.config.link.probe_after + Link::kAskInterval) return true;
+    if (silence >= core_.config.link.probe_after + core_.grace + Link::kAskInterval) return true;
     return silence >= kBusySilence &&
            ((link.unacknowledged_for(now) >= kBusySilence && link.is_stalled(now)) ||
             is_direct_link_stalled(link, now - kBusySilence));
 }
 
-bool PathSelector::may_compare(const Neighbour& neighbour, const Link& link, Instant now) {
+// The other end looks only for paths that leave by another of its own interfaces.
+bool PathSelector::may_compare(const Neighbour& neighbour, const Link& link,
+                               const NetworkPath& other, Instant now) const {
+    const bool is_known_only_here =
+        other.remote == link.at() || index_of(other.local) == index_of(link.path().local);
     const bool is_held_up =
         is_in_trouble(link, now) || link.queueing_delay() > PathComparison::kQueueTime;
-    return link.current().facts().is_initiator || (is_held_up && now >= neighbour.yields_until);
+    return link.current().facts().is_initiator ||
+           ((is_held_up || is_known_only_here) && now >= neighbour.yields_until);
 }
 
 void PathSelector::rank(std::vector<Endpoint>& addresses) const {
@@ -58,10 +67,34 @@ void PathSelector::rank(std::vector<Endpoint>& addresses) const {
         const Interface* const interface = interface_with(link.path().local);
         if (interface != nullptr && is_allowed(*interface)) used.push_back(interface);
     });
-    if (!is_on() || !has_moved) return;
+    if (!is_on() || addresses.empty() || (!has_moved && is_attached(addresses.front()))) return;
     std::ranges::stable_sort(addresses, std::greater(), [&](const Endpoint& at) {
         return std::ranges::count_if(used, [&](const auto* each) { return each->contains(at); });
     });
+}
+
+Endpoint PathSelector::source_for(const Endpoint& to, unsigned unanswered) const {
+    if (!has_several_interfaces_) return {};
+    std::optional<Endpoint> linked;
+    std::vector<Endpoint> used;
+    links_.for_each([&](const Link& link) {
+        const Endpoint& local = link.current().facts().local;
+        if (link.at() == to) linked = local;
+        if (link.moves() > 0) used.push_back(local);
+    });
+    if (linked) return *linked;
+    std::vector<const Interface*> attached;
+    for (const Interface& each : interfaces_)
+        if (each.contains(to) && is_allowed(each)) attached.push_back(&each);
+    if (attached.empty()) return {};
+    // Two HELLOs for each, as one may be lost.
+    if (unanswered >= 2 && attached.front()->index != attached.back()->index)
+        return attached[unanswered / 2 % attached.size()]->address;
+    const auto uses = [&](const Interface* each) {
+        return std::ranges::count(used, each->address);
+    };
+    const Interface* const best = *std::ranges::max_element(attached, {}, uses);
+    return uses(best) > 0 ? best->address : Endpoint{};
 }
 
 // ---- probes that arrive -------------------------------------------------------------------------
@@ -100,10 +133,10 @@ void PathSelector::handle_response(Link& link, const NetworkPath& path, std::uin
     alternative->token.reset();
     alternative->retry = kRetryMin;
     if (is_failing(link, now)) {
-        failovers_.try_emplace(link.id(), Failover{path.remote, now + kFailoverDelay});
+        failovers_.try_emplace(link.id(), Failover{path, now + kFailoverDelay});
     } else if (comparison_) {
         alternative->challenge_at = now;  // once that comparison has ended
-    } else if (may_compare(neighbour, link, now)) {
+    } else if (may_compare(neighbour, link, path, now)) {
         const std::optional<Hold>& hold = neighbour.hold;
         const bool is_held = hold && now < hold->until && hold->moved_to == link.at() &&
                              hold->interface == index_of(path.local);
@@ -121,7 +154,7 @@ void PathSelector::handle_timeout(Instant now) {
         return;
     }
     if (review_at_ <= now) review(now);
-    fail_over(now);
+    if (has_several_interfaces_ || has_alternatives_ || !failovers_.empty()) fail_over(now);
     if (comparison_ && comparison_->next_deadline() <= now) compare(now);
 }
 
@@ -134,11 +167,13 @@ std::optional<Instant> PathSelector::next_deadline() const {
 
 void PathSelector::review(Instant now) {
     review_at_ = now + kReviewInterval;
+    has_alternatives_ = false;
     links_.for_each([&](Link& link) {
         if (link.service() == Link::Service::nothing) return;
         Neighbour& neighbour = neighbours_[link.id()];
         follow(neighbour, link, now);
-        if (!comparison_ && may_compare(neighbour, link, now)) challenge_due(neighbour, link, now);
+        has_alternatives_ |= !neighbour.alternatives.empty();
+        if (!comparison_) challenge_due(neighbour, link, now);
     });
     // A link that has died may open again on a worse path, so its former one is kept.
     while (neighbours_.size() > 2 * kLinksMax)
@@ -155,7 +190,7 @@ void PathSelector::follow(Neighbour& neighbour, const Link& link, Instant now) {
     neighbour.path = path;
     neighbour.reviewed_at = now;
     std::erase_if(neighbour.former, [&](const Former& former) {
-        return former.path.remote == path.remote || now - former.left_at > kFormerTime;
+        return former.path == path || now - former.left_at > kFormerTime;
     });
     if (neighbour.former.size() > kFormerMax) neighbour.former.erase(neighbour.former.begin());
 
@@ -173,20 +208,29 @@ std::vector<NetworkPath> PathSelector::find_alternatives(const Neighbour& neighb
     const std::uint32_t current = index_of(neighbour.path.local);
     std::vector<NetworkPath> paths;
     const auto add = [&](const Interface& interface, const Endpoint& remote) {
+        const auto is_same = [&](const NetworkPath& known) {
+            return known.remote == remote && index_of(known.local) == interface.index;
+        };
         // Hosts of containers have the same addresses on their bridges.
-        if (interface.index != current && remote != link.at() &&
-            interface_with(remote.with_port(0)) == nullptr &&
-            std::ranges::count(paths, remote, &NetworkPath::remote) == 0)
+        if (!is_same(neighbour.path) && interface_with(remote.with_port(0)) == nullptr &&
+            std::ranges::none_of(paths, is_same))
             paths.push_back({interface.address, remote});
     };
     for (const Former& former : neighbour.former)
         if (const Interface* const interface = interface_with(former.path.local);
-            interface != nullptr && !interface->is_mobile)
+            interface != nullptr && !interface->is_mobile && interface->index != current)
             add(*interface, former.path.remote);
-    if (const Member* const member = membership_.find(link.id()))
-        for (const Endpoint& remote : member->presence().addresses)
-            for (const Interface& interface : interfaces_)
-                if (interface.contains(remote) && is_allowed(interface)) add(interface, remote);
+    const Member* const member = membership_.find(link.id());
+    if (member == nullptr) return paths;
+    const std::vector<Endpoint>& named = member->presence().addresses;
+    const Endpoint& at = neighbour.path.remote;
+    const bool is_on_link =
+        at.is_link_local() || (std::ranges::count(named, at) > 0 && is_attached(at));
+    for (const Endpoint& remote : named)
+        for (const Interface& interface : interfaces_)
+            if ((interface.index != current || !is_on_link) && interface.contains(remote) &&
+                is_allowed(interface))
+                add(interface, remote);
     return paths;
 }
 
@@ -202,6 +246,7 @@ void PathSelector::challenge_due(Neighbour& neighbour, Link& link, Instant now) 
         const bool is_urgent =
             is_in_trouble(link, now) && alternative.compared_at <= now - kRestCongested;
         if (alternative.challenge_at > now && !is_urgent) continue;
+        if (!may_compare(neighbour, link, alternative.path, now)) continue;
         challenge(link, alternative);
         alternative.compared_at = Instant::max();
         alternative.challenge_at = now + alternative.retry;
@@ -221,7 +266,7 @@ void PathSelector::compare(Instant now) {
         neighbour.hold = Hold{index_of(link->path().local), other.remote,
                               comparison_->other_quality(), now + kHoldTime};
         neighbour.yields_until = now + kHoldTime;
-        handshakes_.dial_to_move(other.remote, now);
+        handshakes_.dial_to_move(other, now);
         review_at_ = now + kReviewInterval;  // nothing else is compared with the old path
     }
     comparison_.reset();
@@ -251,7 +296,7 @@ void PathSelector::fail_over(Instant now) {
         neighbour.yields_until = {};  // the move that follows overrules nobody
         follow(neighbour, link, now);
         const auto is_dialled = [&](const Alternative& each) {
-            return handshakes_.is_dialling(each.path.remote);
+            return handshakes_.is_moving_to(each.path);
         };
         if (std::ranges::any_of(neighbour.alternatives, is_dialled)) return;
         for (Alternative& alternative : neighbour.alternatives) challenge(link, alternative);

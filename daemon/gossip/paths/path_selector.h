@@ -13,21 +13,22 @@ namespace hearsay::gossip {
 // Moves links to clearly better paths, and away from paths that fall silent, in the manner of
 // QUIC's connection migration (RFC 9000 sections 8.2 and 9). Reasons: docs/decisions/links.md.
 //
-// 1. An *alternative* leaves by another interface than the link does. It leads to an address of the
-//    neighbour's presence on an attached subnet, or is a path that the link has used before.
+// 1. An *alternative* leads to an address of the neighbour's presence on an attached subnet, or is
+//    a path that the link has used before. It leaves by another interface than the link does,
+//    unless the link now passes a router or a NAT. Its remote address may be the link's own.
 //    Neither end may use a mobile uplink for it, nor, unless it was used before, an interface
 //    outside discovery.interfaces.
 // 2. An alternative gets one small challenge at a time, and nothing more until the neighbour has
 //    answered it there. The move itself is a handshake on that path, so nobody can draw a link to
 //    an address at which the neighbour is not.
 // 3. A comparison measures one direction. The end that began the link's session makes it, and the
-//    other end only while its own packets are held up. An end that has moved the link accepts
-//    being overruled, so two ends that disagree cause two moves and no more.
+//    other end only while its own packets are held up, or if the first may not know the
+//    alternative. An end that has moved the link accepts being overruled, so two ends that disagree
+//    cause two moves and no more.
 // 4. Either end challenges all alternatives while the link is silent for too long, and moves to
 //    the first that answers.
 //
-// A host with one interface does none of this. Bounds: an entry for each link, and for kLinksMax
-// former neighbours; one comparison at a time.
+// Bounds: an entry for each link, and for kLinksMax former neighbours; one comparison at a time.
 class PathSelector {
 public:
     static constexpr Duration kReviewInterval = std::chrono::seconds(1);
@@ -60,9 +61,13 @@ public:
     void set_interfaces(std::span<const Interface> interfaces);
     // Returns the interface that has this address of the host, or null.
     const Interface* interface_with(const Endpoint& local) const;
-    // Orders the addresses of a host that is no neighbour. No path to it is measured, so once a
-    // link has moved, the subnet that most links use comes first.
+    // Orders the addresses of a host that is no neighbour. No path to it is measured, so the
+    // subnet that most links use comes first, once a link has moved or if the first is not
+    // attached.
     void rank(std::vector<Endpoint>& addresses) const;
+    // Returns this host's address for a dial: that of the link to this place, or else of most links
+    // in its subnet. A dial that gets no answer tries the other interfaces of that subnet too.
+    Endpoint source_for(const Endpoint& to, unsigned unanswered) const;
 
     // `path`: on which the probe has come.
     void handle_probe(Link& link, const NetworkPath& path, const wire::PathProbe& probe,
@@ -100,16 +105,18 @@ private:
         Instant yields_until;  // see rule 3
     };
     struct Failover {
-        Endpoint to;
+        NetworkPath to;
         Instant at;
     };
 
-    bool is_on() const { return core_.config.link.migration && has_several_interfaces_; }
+    bool is_on() const { return core_.config.link.migration; }
+    bool is_attached(const Endpoint& at) const;
     bool is_allowed(const Interface& interface) const;
     std::uint32_t index_of(const Endpoint& local) const;
     bool may_answer(const Link& link, const NetworkPath& path) const;
     bool is_failing(const Link& link, Instant now) const;
-    static bool may_compare(const Neighbour& neighbour, const Link& link, Instant now);
+    bool may_compare(const Neighbour& neighbour, const Link& link, const NetworkPath& other,
+                     Instant now) const;
 
     void review(Instant now);
     void follow(Neighbour& neighbour, const Link& link, Instant now);
@@ -126,6 +133,7 @@ private:
     Handshakes& handshakes_;
     std::vector<Interface> interfaces_;
     bool has_several_interfaces_ = false;
+    bool has_alternatives_ = false;  // at the last review
     std::map<crypto::NodeId, Neighbour> neighbours_;
     std::map<crypto::NodeId, Failover> failovers_;
     std::optional<PathComparison> comparison_;

@@ -33,6 +33,33 @@ Options on_segments(std::size_t nodes, std::size_t segments, std::uint64_t seed 
     return options;
 }
 
+// Node 0 is a laptop with the interfaces eth0, which is slow, and eth1, which has no cable yet. The
+// others are servers with one interface, in the subnet of eth1.
+Options laptop_and_servers(std::size_t nodes, bool is_behind_vpn, bool is_ipv6) {
+    constexpr std::size_t kServers = 2;
+    Options options = on_segments(nodes, 0);
+    options.topology = Topology::none;
+    options.segments.set(kWifi, is_behind_vpn ? LinkShape{2 * kMbit, 10ms, 100ms} : kSlow);
+    options.segments.set(kServers, kFast);
+    for (std::size_t node = 1; node < nodes; ++node) {
+        options.host(node).attachments = {attachment(node, 1, kServers, is_ipv6)};
+        options.host(node).attachments[0].has_gateway = true;
+    }
+    Attachment slow = attachment(100, is_behind_vpn ? 0 : 1, kWifi, is_ipv6);
+    slow.interface.index = 2;
+    slow.interface.name = "eth0";
+    slow.has_gateway = true;
+    options.host(0).attachments = {slow, attachment(0, 1, kCable, is_ipv6)};
+    return options;
+}
+
+bool laptop_uses(const Network& network, std::string_view interface) {
+    const auto links = network.snapshot(0).links;
+    return links.size() + 1 == network.size() && std::ranges::all_of(links, [&](const auto& link) {
+               return link.interface == interface;
+           });
+}
+
 std::size_t segment_of(const gossip::LinkSnapshot& link) { return link.at.address[13]; }
 
 bool all_use(const Network& network, std::size_t segment) {
@@ -195,6 +222,40 @@ TEST_CASE("links follow the best of the paths that come and go, and lose nothing
         CHECK(events_of(network, gossip::EventKind::member_suspected) == 0);
         CHECK(listed_addresses(network) == listed);
     }
+}
+
+TEST_CASE("a laptop's links follow its cable, though the servers have one address", "[paths]") {
+    const bool is_behind_vpn = GENERATE(false, true);  // or else on Wi-Fi in the cable's subnet
+    const bool is_ipv6 = GENERATE(false, true);
+    CAPTURE(is_behind_vpn, is_ipv6);
+    Network network(laptop_and_servers(3, is_behind_vpn, is_ipv6));
+    for (const std::size_t server : {1U, 2U}) network.connect(server, network.node(0).at);
+    join(network);
+    REQUIRE(laptop_uses(network, "eth0"));
+    Stream stream(network);
+    for (int round = 0; round < 2; ++round) {
+        network.segments().set(kCable, kFast);
+        for (int second = 0; second < 30 && !laptop_uses(network, "eth1"); ++second)
+            stream.run_for(1s);
+        REQUIRE(laptop_uses(network, "eth1"));
+        stream.run_for(10s);
+        network.segments().cut(kCable);
+        stream.run_for(2s);
+        REQUIRE(laptop_uses(network, "eth0"));
+    }
+    CHECK(network.run_until([&] { return network.all_complete(); }, 5s));
+    CHECK(events_of(network, gossip::EventKind::link_lost) == 0);
+    CHECK(events_of(network, gossip::EventKind::member_suspected) == 0);
+    CHECK(events_of(network, gossip::EventKind::link_moved) == 2 * 2 * 4);
+}
+
+TEST_CASE("a host whose first route is dead dials by its other interface in that subnet",
+          "[paths]") {
+    Options options = laptop_and_servers(2, false, false);
+    std::ranges::reverse(options.host(0).attachments);
+    Network network(options);
+    network.connect(0, network.node(1).at);
+    CHECK(network.run_until([&] { return laptop_uses(network, "eth0"); }, 2s));
 }
 
 TEST_CASE("all links of a full mesh return to the cable soon after a long outage", "[paths]") {

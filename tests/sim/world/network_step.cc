@@ -199,15 +199,24 @@ void Network::send(Node& node, const gossip::Transmit& transmit) {
             send_to(node, *other, transmit.datagram);  // its sender too: loopback is the default
 }
 
-// It leaves by the interface in whose subnet the destination is, and from that address.
+// It leaves by the interface of its source address. Without one it takes the first in whose subnet
+// the destination is, whether that works or not, or else a gateway.
 void Network::send_on_segment(const Node& node, const gossip::Transmit& transmit) {
     const auto target = by_address_.find(transmit.to);
-    const auto own = std::ranges::find_if(node.settings.attachments, [&](const Attachment& each) {
-        return each.segment && each.interface.contains(transmit.to);
-    });
-    if (target == by_address_.end() || own == node.settings.attachments.end()) return;
+    const Attachment* own = nullptr;
+    for (const Attachment& each : node.settings.attachments) {
+        if (!each.segment) continue;
+        if (transmit.from != Endpoint{} && transmit.from != each.interface.address) continue;
+        if (each.has_gateway || each.interface.contains(transmit.to)) own = &each;
+        if (each.interface.contains(transmit.to)) break;
+    }
+    if (target == by_address_.end() || own == nullptr) return;
     const std::size_t size = frame_size(transmit.datagram.size(), transmit.to.is_ipv4());
-    const auto at = segments().pass(*own->segment, node.index, size, now_);
+    auto at = segments().pass(*own->segment, node.index, size, now_);
+    for (const Attachment& far : nodes_[target->second]->settings.attachments)
+        if (at && far.segment && far.segment != own->segment &&
+            far.interface.address == transmit.to.with_port(0))
+            at = segments().pass(*far.segment, node.index, size, *at);
     if (!at) return;
     carried_.clear();
     fabric_.carry(node.index, target->second, transmit.datagram, *at, carried_);

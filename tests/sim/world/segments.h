@@ -13,10 +13,12 @@ namespace hearsay::sim {
 struct Attachment {
     gossip::Interface interface;
     std::optional<std::size_t> segment{};  // unset: it leads nowhere, like a bridge of containers
+    bool has_gateway = false;              // it also leads to other subnets
 };
 
 // Separate networks, such as a cable and Wi-Fi, that connect the hosts attached to them. Each host
-// has an uplink of its own to each. No router connects two segments.
+// has an uplink of its own to each. A datagram for an address on another segment, behind a bridge
+// or a gateway, passes both.
 class Segments {
 public:
     // The segment is up from now on, and its queues are empty.

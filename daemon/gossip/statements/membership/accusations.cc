@@ -123,7 +123,7 @@ void Accusations::act_on(Member& member, std::size_t alive, Instant now) {
 }
 
 Member* Accusations::next_failed(std::size_t alive, Instant now) {
-    while (!failing_.empty() && failing_.begin()->first <= now) {
+    while (!failing_.empty() && failing_.begin()->first + core_.grace <= now) {
         Member& member = members_.at(failing_.begin()->second);
         if (!retract_doubted(member, alive, now)) return &member;
     }
@@ -214,13 +214,13 @@ void Accusations::publish(Instant now) {
 
 std::optional<Instant> Accusations::next_deadline() const {
     std::optional<Instant> next;
-    if (!failing_.empty()) next = failing_.begin()->first;
+    if (!failing_.empty()) next = failing_.begin()->first + core_.grace;
     if (!accusing_.empty()) next = earliest(next, accuse_next_at_);
     return next;
 }
 
 bool Accusations::is_heard(const Member& member, Instant now) const {
-    return member.is_linked && now - member.heard < core_.config.link.probe_after;
+    return member.is_linked && now - member.heard < core_.config.link.probe_after + core_.grace;
 }
 
 bool Accusations::is_accused_by_us(const Member& member) const {

@@ -462,7 +462,8 @@ void Membership::handle_failure_report(const Suspect& report, Instant now) {
 }
 
 void Membership::note_slept(Duration length, Instant now) {
-    own_.assert_alive(now);
+    // After a shorter stall it is enough to refute, and every presence is checked by all hosts.
+    if (length >= core_.config.link.dead_after + core_.grace) own_.assert_alive(now);
     judge_at_ = std::max(judge_at_, now + std::min(length, kAloneAfter));
     if (length < kLongSleep) return;
     awake_at_ = now + kWaking;
@@ -475,7 +476,7 @@ void Membership::handle_timeout(Instant now) {
     ages_.expire(now);
     expired_.expire(now);
     if (now < judge_at_) return;
-    if (alone_at_ && *alone_at_ <= now) fail_everybody(now);
+    if (alone_at_ && *alone_at_ + core_.grace <= now) fail_everybody(now);
     while (Member* const member = accusations_.next_failed(alive_count(), now)) {
         const crypto::NodeId accuser = member->suspicion->accusations.front().accuser;
         fail(*member, accuser, "silent and did not answer the accusation", now);
@@ -517,7 +518,8 @@ void Membership::sweep(Instant now) {
 }
 
 std::optional<Instant> Membership::next_deadline() const {
-    std::optional<Instant> next = earliest(accusations_.next_deadline(), alone_at_);
+    std::optional<Instant> next = accusations_.next_deadline();
+    if (alone_at_) next = earliest(next, *alone_at_ + core_.grace);
     if (sweep_at_ != Instant::max()) next = earliest(next, sweep_at_);
     if (next) next = std::max(*next, judge_at_);
     return earliest(own_.next_deadline(), next);

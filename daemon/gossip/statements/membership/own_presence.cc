@@ -45,7 +45,8 @@ void OwnPresence::answer_return(Instant now) {
     const Duration spread =
         is_small ? std::max<Duration>(50ms, kFloodReturnsPause * static_cast<int>(members_.size()))
                  : 2s;
-    refresh_at_ = std::min(refresh_at_, *answered_return_at_ + core_.random.between(0ms, spread));
+    refresh_at_ = std::min(refresh_at_,
+                           *answered_return_at_ + core_.random.between(0ms, spread + core_.grace));
 }
 
 // Whatever of ours they know, they have not heard of us since. Several accusers of one state get
@@ -58,7 +59,7 @@ void OwnPresence::refute(const Suspect& suspect, Instant now) {
     const bool is_answered =
         now < refute_again_at_ && is_newer(core_.epoch, version_, suspect.epoch, suspect.version);
     if (is_answered) return;
-    refute_again_at_ = now + kRefuteAgainAfter;
+    refute_again_at_ = now + kRefuteAgainAfter + core_.grace;
     publish(true, now);
 }
 
