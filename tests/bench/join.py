@@ -51,7 +51,7 @@ def come_back(lan, number):
     host = lan.hosts[number]
     host.kill()
     command("ip", "-n", host.namespace, "addr", "flush", "dev", "eth0", "scope", "global")
-    command("ip", "-n", host.namespace, "addr", "add", f"10.80.0.{100 + number}/24", "dev", "eth0")
+    command("ip", "-n", host.namespace, "addr", "add", f"10.80.0.{100 + number}/16", "dev", "eth0")
     others = [other for other in lan.hosts if other is not host]
     delivered = [other.ask(op="status")["counters"]["messages_delivered"] for other in others]
     started = time.monotonic()

@@ -9,6 +9,10 @@ from support.lab import run
 FORM_SECONDS = 60
 
 
+def address_of(number):
+    return f"10.80.{number >> 8}.{number & 255}"
+
+
 class Lan:
     """Two bridges with a patch cable between them; hosts on both in turn. `tag` tells several of
     one lab apart (at most five characters)."""
@@ -32,7 +36,7 @@ class Lan:
     def add_host(self):
         number = len(self.hosts) + 1
         name = f"{self.tag}n{number}"
-        namespace = self.lab.add_place(name, self.bridges[number % 2], f"10.80.0.{number}/24")
+        namespace = self.lab.add_place(name, self.bridges[number % 2], f"{address_of(number)}/16")
         self.hosts.append(self.lab.add_host(name, namespace))
         return self.hosts[-1]
 

@@ -222,25 +222,27 @@ class SerfAgent:
     """One serf agent with its defaults for a LAN, used by RPC and run like a Host of the lab
     (protocol: https://github.com/hashicorp/serf/blob/master/docs/agent/rpc.html.markdown)."""
 
-    def __init__(self, lab, name, namespace, address, seed):
+    def __init__(self, lab, name, namespace, address, seed, log_level="err"):
         self.lab = lab
         self.name = name
         self.namespace = namespace
         self.address = address
         self.seed = seed
+        self.log_level = log_level
+        self.log_file = lab.folder / f"serf-{name}.log"
         self.process = None
 
     def start(self):
         prefix = ["ip", "netns", "exec", self.namespace] if self.namespace else []
         arguments = ["serf", "agent", f"-node={self.name}", f"-bind={self.address}:7946",
-                     f"-rpc-addr={self.address}:7373", "-profile=lan", "-log-level=err"]
+                     f"-rpc-addr={self.address}:7373", "-profile=lan", f"-log-level={self.log_level}"]
         if self.seed:
             arguments += [f"-retry-join={self.seed}:7946", "-retry-interval=1s"]
         # Without this, SIGTERM is a crash to the others.
         config = self.lab.folder / "serf.json"
         if not config.exists():
             config.write_text('{"leave_on_terminate": true}')
-        with open(self.lab.folder / f"serf-{self.name}.log", "ab") as log:
+        with open(self.log_file, "ab") as log:
             self.process = subprocess.Popen(
                 prefix + arguments + [f"-config-file={config}"], stdin=subprocess.DEVNULL,
                 stdout=log, stderr=log, preexec_fn=end_with_parent)
@@ -259,6 +261,16 @@ class SerfAgent:
             sock.sendall(pack({"Command": "members", "Seq": 1}))
             members = Serf.reply(sock, 2)[1][b"Members"]
         return {member[b"Name"].decode(): member[b"Status"].decode() for member in members}
+
+    def count_alive(self):
+        """It costs less than states(). 0 while the agent does not answer."""
+        try:
+            with self.session() as sock:
+                sock.sendall(pack({"Command": "stats", "Seq": 1}))
+                counts = Serf.reply(sock, 2)[1][b"serf"]
+        except OSError:
+            return 0
+        return int(counts[b"members"]) - int(counts[b"failed"]) - int(counts[b"left"])
 
     def session(self):
         with self.lab.inside(self.namespace):
