@@ -202,6 +202,7 @@ void ApiHub::handle_event(const gossip::Event& event) {
         event.kind == gossip::EventKind::member_recalled ||
         event.kind == gossip::EventKind::requests_missed)
         return;
+    if (with_events_.empty()) return;  // the names in a line may cost a snapshot
     const std::string line = event_line(event, messaging_.names(), now().wall, target_.sync());
     for (const auto& [client, with_sync] : with_events_)
         if (with_sync || !is_sync) client->output().add_event(line);

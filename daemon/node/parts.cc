@@ -66,6 +66,9 @@ bool is_same(const gossip::Interface& a, const gossip::Interface& b) {
 
 // Looking for shared names costs a snapshot, and members may come in hundreds at once.
 constexpr Duration kNamesPause = 500ms;
+// A snapshot and the file `hosts` grow with the members, so the pause does too.
+constexpr Duration kNamesPausePerMember = 25ms;
+constexpr Duration kNamesPauseMax = 10s;
 
 constexpr std::size_t kTagCountMax = 16;  // as the bound of node.tags in config/keys.cc
 
@@ -243,6 +246,7 @@ void Node::Parts::start_engine(bool is_joining) {
     setup.has_lost_kept = found.is_damaged || saved.was_cut_off;
     saved_roll = state.hosts();
     roll = Roll(saved_roll);
+    is_nobody_offline = false;
     setup.roll_since_day = roll.last_day();
     setup.last_seen_hosts = roll.last_seen();
     // A network begins on the host with its admin key, so any other has got its token from a host.
@@ -385,8 +389,9 @@ void Node::Parts::save_roll() {
 
 void Node::Parts::exchange_rolls() {
     const gossip::RollNews news = engine->take_roll_news();
-    if (news.wanted.empty() && news.told.empty()) return;
+    if (news.told.empty() && (news.wanted.empty() || is_nobody_offline)) return;
     const gossip::Snapshot members = call_roll();
+    is_nobody_offline = news.told.empty() && roll.offline_since(0, members).empty();
     for (const auto& [neighbour, day] : news.wanted)
         engine->tell_roll(neighbour, roll.offline_since(day, members));
     const auto is_unwanted = [&](const crypto::NodeId& id) {
@@ -661,7 +666,9 @@ bool Node::Parts::follow_name() {
 }
 
 void Node::Parts::note_names() {
-    if (!names_timer.due()) names_timer.start_in(kNamesPause);
+    if (names_timer.due()) return;
+    const auto members = static_cast<int>(engine->alive_count());
+    names_timer.start_in(std::clamp(kNamesPausePerMember * members, kNamesPause, kNamesPauseMax));
 }
 
 // Each name once, until nobody shares it any more.
@@ -698,7 +705,10 @@ void Node::Parts::handle_event(const gossip::Event& event) {
     const auto log_decision = [&](const std::string& text) {
         log.audit(text + (event.user.empty() ? "" : " (by the keeper's user " + event.user + ")"));
     };
-    if (changes_names(event.kind)) note_names();
+    if (changes_names(event.kind)) {
+        note_names();
+        is_nobody_offline &= event.kind == EventKind::member_joined;
+    }
     switch (event.kind) {
         case EventKind::accepted:
         case EventKind::pinged:

@@ -151,6 +151,7 @@ struct Node::Parts {
     std::unique_ptr<KeptFile> kept_file;  // while there is a network too
     std::optional<MemoryFile> questions_file;  // while there is an engine
     Roll roll;
+    bool is_nobody_offline = false;  // then a new neighbour's question needs no snapshot
     Bytes saved_roll;
     Instant roll_saved{};
     std::vector<gossip::VerifyJob> jobs;  // collected in this turn
