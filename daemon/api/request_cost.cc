@@ -14,7 +14,8 @@ constexpr std::size_t kFetchedJobBytes = 2 * wire::kPayloadSizeMax;
 // With the longest topic and error.
 constexpr std::size_t kListedJobBytes = 1024;
 constexpr std::uint64_t kUsualListedJobs = 100;
-// An id in a command to a queue's holder, which is copied on its way.
+// An id in a command to a queue's holder, which is copied on its way, or one that waits for the
+// disk.
 constexpr std::size_t kCommandedJobBytes = 128;
 
 }  // namespace
@@ -31,7 +32,8 @@ std::size_t cost_until_reply(const ApiRequest& request) {
             JobCommands::kListMax);
         return static_cast<std::size_t>(count) * kListedJobBytes;
     }
-    return ids != nullptr && op.starts_with("queue.") ? ids->size() * kCommandedJobBytes : 0;
+    const bool holds_ids = ids != nullptr && (op.starts_with("queue.") || op == "confirm");
+    return holds_ids ? ids->size() * kCommandedJobBytes : 0;
 }
 
 // A `get` with "watch" changes only what its own connection is told, and replaces an earlier watch.

@@ -103,19 +103,45 @@ void SubscriberConnection::remove_name(const UnsubscribeRequest& request) {
         reply(error);
 }
 
+// The reply waits until the last of the messages is on disk.
 void SubscriberConnection::confirm(const ConfirmRequest& request) {
-    if (!request.ids.message || request.ids.messages)
+    const JobsRequest& ids = request.ids;
+    if (ids.message.has_value() == ids.messages.has_value() ||
+        (ids.messages && ids.messages->size() > kApiMessagesPerPublishMax))
         return output().reply_error(
             request,
-            {"bad_request", request.ids.messages ? "\"messages\" is for the workers of a group"
-                                                 : "confirm needs \"message\""});
-    const Reply reply = defer_reply(request);
-    const auto on_saved = [reply](const std::string& problem) {
-        problem.empty() ? reply(std::nullopt) : reply(error_of(refusals::kCannotWriteState));
+            {"bad_request", R"(confirm needs "message", or "messages" with at most 1024 ids)"});
+    struct Outcome {
+        std::string id;
+        Output::Later send;
+        std::size_t unsaved = 1;  // the loop below counts as one
+        std::vector<std::string> unknown = {};
+        std::optional<ApiError> error = {};
     };
-    if (const auto error = follower().confirm(message_id_from(*request.ids.message), request.name,
-                                              request.alone, on_saved))
-        reply(error);
+    const auto outcome = std::make_shared<Outcome>(Outcome{request.id, output().defer()});
+    const auto on_saved = [outcome](const std::string& problem) {
+        if (!problem.empty()) outcome->error = error_of(refusals::kCannotWriteState);
+        if (--outcome->unsaved > 0) return;
+        std::string line;
+        ApiReply reply(line, outcome->id, !outcome->error);
+        if (outcome->error) reply.error(outcome->error->code, outcome->error->message);
+        if (!outcome->unknown.empty()) write_texts(reply.json(), "unknown", outcome->unknown);
+        reply.end();
+        outcome->send(line);
+    };
+    const bool is_list = ids.messages.has_value();
+    for (const std::string& id : is_list ? std::span(*ids.messages) : std::span(&*ids.message, 1)) {
+        ++outcome->unsaved;
+        auto error = follower().confirm(message_id_from(id), request.name, request.alone || is_list,
+                                        on_saved);
+        if (!error) continue;
+        --outcome->unsaved;
+        if (is_list && error->code == "no_such_message")
+            outcome->unknown.push_back(id);
+        else
+            outcome->error = std::move(error);
+    }
+    on_saved("");
 }
 // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 
