@@ -18,7 +18,8 @@ bool is_daemon_away(const hearsay_client& handle, hearsay_code code) {
 // A daemon that is away has forgotten this responder, and is not waited for.
 hearsay_code stop_answering(hearsay_client* handle) {
     handle->listening.repeat("answer", "");
-    const hearsay_code code = handle->ask_this_daemon(R"("op":"answer","topics":[])");
+    handle->keep_connection();
+    const hearsay_code code = handle->ask(R"("op":"answer","topics":[])");
     return is_daemon_away(*handle, code) ? HEARSAY_OK : code;
 }
 
@@ -42,18 +43,32 @@ hearsay_code begin_answering(hearsay_client* handle, const char* const* topics, 
 
 // The question has ended with its connection, so a daemon that is away is not waited for.
 hearsay_code send_answer(hearsay_client* handle, const char* question, const hearsay_bytes& payload,
-                         bool has_failed) {
+                         bool has_failed, bool is_posted = false) {
     if (!hearsay::client::is_text(question) || (payload.data == nullptr && payload.size > 0))
         return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a question and an answer are needed");
     const std::string request = hearsay::client::reply_request(question, has_failed, payload.size);
     hearsay::client::has_no_time_left = false;
     handle->deadlines.erase(question);
+    const std::string_view bytes{static_cast<const char*>(payload.data), payload.size};
+    if (is_posted) hearsay::client::note_poster(handle);
+    handle->keep_connection();
     const hearsay_code code =
-        handle->ask_this_daemon(request, {static_cast<const char*>(payload.data), payload.size});
+        is_posted ? handle->post_request(request, bytes) : handle->ask(request, bytes);
     handle->headers.note_reply();
     if (!is_daemon_away(*handle, code)) return code;
     return handle->fail({HEARSAY_REFUSED, "the question has ended with hearsayd"},
                         "no_such_question");
+}
+
+hearsay_code send_status(hearsay_client* handle, const char* question, const hearsay_bytes& payload,
+                         hearsay_status status, bool is_posted) {
+    if (status == HEARSAY_STATUS_OK)
+        return send_answer(handle, question, payload, false, is_posted);
+    auto before = std::exchange(
+        handle->lock->headers, hearsay::client::with_status(handle->current_headers(true), status));
+    const hearsay_code code = send_answer(handle, question, payload, true, is_posted);
+    handle->lock->headers = std::move(before);
+    return code;
 }
 
 }  // namespace
@@ -105,13 +120,13 @@ hearsay_code hearsay_reply_with_status(hearsay_client* handle, const char* quest
                                        const void* payload, std::size_t size,
                                        hearsay_status status) {
     return guarded(handle, [&] {
-        if (status == HEARSAY_STATUS_OK)
-            return send_answer(handle, question_id, {payload, size}, false);
-        auto before =
-            std::exchange(handle->lock->headers,
-                          hearsay::client::with_status(handle->current_headers(true), status));
-        const hearsay_code code = send_answer(handle, question_id, {payload, size}, true);
-        handle->lock->headers = std::move(before);
-        return code;
+        return send_status(handle, question_id, {payload, size}, status, false);
+    });
+}
+
+hearsay_code hearsay_post_reply(hearsay_client* handle, const char* question_id,
+                                const void* payload, std::size_t size, hearsay_status status) {
+    return guarded(handle, [&] {
+        return send_status(handle, question_id, {payload, size}, status, true);
     });
 }

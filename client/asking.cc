@@ -74,19 +74,38 @@ hearsay_code publish_letter(hearsay_client* handle, const char* const* to, std::
     });
 }
 
+hearsay_code post_question(hearsay_client* handle, const std::string& request,
+                           std::string_view payload, char* question_id) {
+    hearsay::client::note_poster(handle);
+    const hearsay_code code = handle->post_request(request, payload);
+    if (code != HEARSAY_OK) return code;
+    const std::string id = handle->posted_questions.add(handle->last_id);
+    handle->questions.insert(id);
+    if (question_id != nullptr) std::memcpy(question_id, id.c_str(), id.size() + 1);
+    return HEARSAY_OK;
+}
+
 hearsay_code put_question(hearsay_client* handle, const char* const* to, std::size_t count,
                           const char* topic, const void* payload, std::size_t size,
                           std::uint32_t timeout_ms, char* question_id, unsigned flags,
                           bool is_for_one = false) {
     return guarded(handle, [&] {
-        std::string request = hearsay::client::ask_request(topic, flags, is_for_one);
+        std::string request =
+            hearsay::client::ask_request(topic, flags & ~HEARSAY_ASK_POST, is_for_one);
         if (timeout_ms > 0)
             request += hearsay::client::timeout_member(std::chrono::milliseconds(timeout_ms));
         else if (hearsay::client::has_no_time_left)
             return handle->fail(HEARSAY_TIMEOUT, hearsay::client::kDeadlinePassed);
         if (handle->cancels_on_close) request += R"(,"while_connected":true)";
-        const hearsay_code code = send_to(handle, std::move(request), to, count, payload, size,
-                                          hearsay::client::secrecy_of(flags));
+        const Secrecy secrecy = hearsay::client::secrecy_of(flags);
+        if ((flags & HEARSAY_ASK_POST) != 0) {
+            request += hearsay::client::address_members(to, count, secrecy) +
+                       hearsay::client::size_member({payload, size});
+            return post_question(handle, request, {static_cast<const char*>(payload), size},
+                                 question_id);
+        }
+        const hearsay_code code =
+            send_to(handle, std::move(request), to, count, payload, size, secrecy);
         if (code != HEARSAY_OK) return code;
         handle->questions.insert(hearsay::text_at(handle->reply, "question"));
         return copy_id(handle, "question", question_id);
@@ -108,6 +127,8 @@ bool hearsay::client::is_text(const char* text) {
 }
 
 void hearsay::client::note_reach(hearsay_client* handle) {
+    // Searched first: to scan the ids of a thousand messages takes longer.
+    if (handle->reply.find("hosts") == std::string::npos) return;
     const auto hosts = json_number(json_member(handle->reply, "hosts"));
     if (!hosts) return;
     handle->reached = *hosts;
@@ -156,6 +177,22 @@ hearsay_job_options hearsay::client::whole_job_options(const hearsay_job_options
     if (options.job_id != nullptr && !is_text(options.job_id))
         throw Error(HEARSAY_BAD_ARGUMENT, "a job's id has 1 to 200 bytes of UTF-8", "");
     return options;
+}
+
+std::string hearsay::client::publish_members(const char* topic,
+                                             const hearsay_post_options& options) {
+    if (options.queue != nullptr && topic == nullptr) topic = "";
+    if (!is_safe_topic(topic)) throw Error(HEARSAY_BAD_ARGUMENT, kTopicRule, "");
+    const Secrecy secrecy = options.sealed != 0 ? Secrecy::sealed : Secrecy::plain;
+    std::string members = publish_request(topic, &options.options, secrecy) +
+                          address_members(options.to, options.to_count, secrecy);
+    if (options.queue == nullptr && options.job_key == nullptr && options.job_id == nullptr &&
+        options.delay_ms == 0 && options.copies == 0)
+        return members;
+    const hearsay_job_options job{
+        sizeof job, {}, options.delay_ms, options.copies, options.job_id, nullptr, 0, 0};
+    return members + job_members(whole_job_options(&job, options.queue, options.job_key),
+                                 options.queue, options.job_key);
 }
 
 hearsay_code hearsay_publish_job(hearsay_client* handle, const char* topic, const void* payload,
@@ -272,10 +309,13 @@ hearsay_code hearsay_cancel(hearsay_client* handle, const char* question_id) {
     return guarded(handle, [&] {
         if (!is_text(question_id))
             return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a question is needed");
-        if (!handle->questions.contains(question_id)) return HEARSAY_OK;
-        const std::string question = text_member("question", question_id);
+        if (handle->posted_questions.is_unanswered(question_id))
+            if (const hearsay_code code = handle->await_posted(); code != HEARSAY_OK) return code;
+        const std::string id = handle->posted_questions.id_at_daemon(question_id);
+        if (!handle->questions.contains(id)) return HEARSAY_OK;
+        const std::string question = text_member("question", id.c_str());
         const hearsay_code code = handle->ask(R"("op":"cancel")" + question);
-        if (code == HEARSAY_OK && handle->questions.erase(question_id) > 0)
+        if (code == HEARSAY_OK && handle->questions.erase(id) > 0)
             handle->keep({R"({"event":"abandoned")" + question + "}", {}});
         return code;
     });

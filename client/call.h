@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <new>
 #include <optional>
+#include <span>
 #include <stdexcept>
 
 #include "client/handle.h"
@@ -68,15 +69,16 @@ hearsay_code guarded(hearsay_client* handle, Work work) noexcept {
 // A struct that begins with its `size`. A later header may have more members, and one that is set
 // must not be ignored. `what` names it for people. Throws Error.
 template <typename Sized>
-Sized whole_of(const Sized* given, const std::string& what) {
+Sized whole_of(const Sized* given, const char* what) {
     if (given == nullptr || given->size < sizeof *given)
         throw Error(HEARSAY_BAD_ARGUMENT,
-                    ("a " + what + " is needed, with its sizeof in `size`").c_str(), "");
+                    ("a " + std::string(what) + " is needed, with its sizeof in `size`").c_str(),
+                    "");
     const auto* const bytes = reinterpret_cast<const unsigned char*>(given);
     if (std::any_of(bytes + sizeof *given, bytes + given->size,
                     [](auto byte) { return byte != 0; }))
-        throw Error(HEARSAY_BAD_ARGUMENT, ("this libhearsay is too old for that " + what).c_str(),
-                    "");
+        throw Error(HEARSAY_BAD_ARGUMENT,
+                    ("this libhearsay is too old for that " + std::string(what)).c_str(), "");
     return *given;
 }
 
@@ -96,6 +98,12 @@ std::string size_member(const hearsay_bytes& payload);
 // With the defaults for null. It checks `queue` and `job_key` too, which may be null. Throws Error.
 hearsay_job_options whole_job_options(const hearsay_job_options* given, const char* queue,
                                       const char* job_key);
+// All members of a publish but its sizes. Throws Error.
+std::string publish_members(const char* topic, const hearsay_post_options& options);
+// Publishes the payloads with these members, many to a request. `accepted` may be null.
+hearsay_code publish_all(hearsay_client* handle, const std::string& members,
+                         std::span<const hearsay_bytes> payloads, std::size_t* accepted,
+                         bool ends_at_refusal);
 hearsay_code confirm_job(hearsay_client* handle, const char* id);
 // Keeps what the reply says of the hosts that are meant, if it does.
 void note_reach(hearsay_client* handle);

@@ -18,13 +18,13 @@ namespace {
 constexpr std::size_t kErrorSizeMax = 256;
 
 hearsay_code ask_about_job(hearsay_client* handle, const char* op, const char* id,
-                           const std::string& more = "") {
+                           const std::string& more = "", bool is_posted = false) {
     if (!handle->work)
         return handle->fail(HEARSAY_BAD_ARGUMENT, "hearsay_join_group() comes before");
     if (!is_safe_topic(id)) return handle->fail(HEARSAY_BAD_ARGUMENT, "the id of a job is needed");
     const std::string request = hearsay::client::job_request(op, id) + more;
     return std::string_view(op) == "extend" ? handle->ask_as_worker(request)
-                                            : handle->settle_job(id, request);
+                                            : handle->settle_job(id, request, is_posted);
 }
 
 std::string lease_members(const hearsay_queue_options& options) {
@@ -123,6 +123,13 @@ hearsay_code hearsay_set_job_limit(hearsay_client* handle, std::uint32_t limit) 
         code = handle->ask(handle->work->join_request());
         if (code != HEARSAY_OK) handle->work->limit = before;
         return code;
+    });
+}
+
+hearsay_code hearsay_post_confirm(hearsay_client* handle, const char* job_id) {
+    return guarded(handle, [&] {
+        hearsay::client::note_poster(handle);
+        return ask_about_job(handle, "confirm", job_id, "", true);
     });
 }
 

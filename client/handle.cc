@@ -7,6 +7,7 @@
 
 #include "api/json/reader.h"
 #include "api/json/writer.h"
+#include "client/fork_count.h"
 #include "client/requests.h"
 #include "client/status.h"
 
@@ -126,6 +127,7 @@ void hearsay_client::forget() {
     listening_request = watch_request = repeated_from = repeated_to = 0;
     refusal.clear();
     questions.clear();
+    posted_questions = {};
 }
 
 hearsay_code hearsay_client::connect() {
@@ -150,28 +152,28 @@ Patience hearsay_client::patience_for(std::string_view members) const {
     return patience;
 }
 
-hearsay_code hearsay_client::write_request(std::string_view members, std::string_view payload,
-                                           Patience& patience) {
-    Written written = try_to_write(members, payload, patience);
+hearsay_code hearsay_client::write_request(std::string_view members, std::string_view its_headers,
+                                           std::string_view payload, Patience& patience) {
+    Written written = try_to_write(members, its_headers, payload, patience);
     // With a limit, or a daemon that closes each connection would be dialled for ever.
     const Deadline deadline = written.is_cut_off ? deadline_in(timeout_ms) : Deadline();
     while (written.is_cut_off && reconnects && !keeps_connection &&
            (!deadline || Clock::now() < *deadline)) {
         patience = patience_for(members);
-        written = try_to_write(members, payload, patience);
+        written = try_to_write(members, its_headers, payload, patience);
     }
     return written.code;
 }
 
 hearsay_client::Written hearsay_client::try_to_write(std::string_view members,
+                                                     std::string_view its_headers,
                                                      std::string_view payload, Patience& patience) {
     Failure failure = make_ready(deadline_in(timeout_ms));
     if (failure.code != HEARSAY_OK) return {fail(std::move(failure))};
     const std::uint64_t id = ++last_id;
     std::string line = request_line(id, members);
-    const std::string& object = current_headers(is_reply(members));
-    if (!object.empty() && takes_headers(members)) {
-        line.insert(line.size() - 2, R"(,"headers":)" + object);
+    if (!its_headers.empty() && takes_headers(members)) {
+        line.insert(line.size() - 2, R"(,"headers":)" + std::string(its_headers));
         if (line.size() > hearsay::client::kRequestSizeMax)
             return {fail(HEARSAY_BAD_ARGUMENT, hearsay::client::kRequestLimits)};
     }
@@ -212,33 +214,66 @@ std::string hearsay_client::take_last_answers(std::uint64_t id) {
 }
 
 hearsay_code hearsay_client::ask(std::string_view members, std::string_view payload) {
+    write_post_batch();
     Patience patience = patience_for(members);
-    hearsay_code code = write_request(members, payload, patience);
+    hearsay_code code =
+        write_request(members, current_headers(is_reply(members)), payload, patience);
     if (code != HEARSAY_OK) return code;
     code = receive_reply(last_id, std::move(patience));
     note_reply(members, code);
     return code;
 }
 
-hearsay_code hearsay_client::ask_this_daemon(std::string_view members, std::string_view payload) {
+void hearsay_client::keep_connection() {
+    write_post_batch();
     keeps_connection = true;  // until end_call()
-    return ask(members, payload);
 }
 
-hearsay_code hearsay_client::post(std::string_view members, std::string_view payload) {
+hearsay_code hearsay_client::post(std::string members, std::string_view payload,
+                                  bool may_wait_for_more) {
+    const std::string& its_headers = current_headers(false);
+    if (!post_batch.has_room(payload.size()) || members != post_batch.members ||
+        its_headers != post_batch.headers)
+        if (const hearsay_code code = write_post_batch(); code != HEARSAY_OK) return code;
+    if (post_batch.count == 0) {
+        post_batch.members = std::move(members);
+        post_batch.headers = its_headers;
+    }
+    const bool is_full = !post_batch.has_room(payload.size());
+    post_batch.add(payload);
+    return may_wait_for_more && !is_full && is_connected ? HEARSAY_OK : write_post_batch(1);
+}
+
+hearsay_code hearsay_client::write_post_batch(std::size_t reported) {
+    if (post_batch.count == 0 || poster_forks != hearsay::client::fork_count()) return HEARSAY_OK;
+    const hearsay::client::PostBatch full = std::exchange(post_batch, {});
+    const hearsay_code code = write_posted(full.request(), full.headers, full.payloads, full.count);
+    if (code != HEARSAY_OK)
+        posted.note_failure(full.count - reported, code == HEARSAY_REFUSED ? reply : "");
+    return code;
+}
+
+hearsay_code hearsay_client::post_request(std::string_view members, std::string_view payload) {
+    write_post_batch();
+    return write_posted(members, current_headers(is_reply(members)), payload, 0);
+}
+
+hearsay_code hearsay_client::write_posted(std::string_view members, std::string_view its_headers,
+                                          std::string_view payload, std::size_t count) {
+    // Before the write, so that the caller knows of a request before its answer is read.
+    if (last_id % kPostsBetweenReads == 0 && connection.is_ours()) take_in();
     Patience patience = patience_for(members);
-    const hearsay_code code = write_request(members, payload, patience);
-    if (code != HEARSAY_OK) return code;
-    posted.unanswered.insert(last_id);
-    if (last_id % kPostsBetweenReads == 0) take_in();  // the next call meets any failure again
-    return HEARSAY_OK;
+    const hearsay_code code = write_request(members, its_headers, payload, patience);
+    if (code == HEARSAY_OK) posted.unanswered.emplace(last_id, count);
+    return code;
 }
 
 hearsay_code hearsay_client::await_posted() {
+    write_post_batch();
     if (!connection.is_ours()) posted = {};
     while (!posted.unanswered.empty()) {
         const hearsay_code code =
-            receive_reply(*posted.unanswered.begin(), patience_for(R"("op":"publish")"));
+            receive_reply(posted.unanswered.begin()->first, patience_for(R"("op":"publish")"));
         if (code == HEARSAY_OK || code == HEARSAY_REFUSED)
             note_answer(reply);
         else if (connection.fd() < 0)
@@ -393,6 +428,7 @@ hearsay_code hearsay_client::next_of_frame(Frame&& frame) {
 
 hearsay_code hearsay_client::next(hearsay_item* out, int wait_ms) {
     const Deadline deadline = deadline_in(wait_ms);
+    write_post_batch();
     headers.note_next();
     if (!finishes_by_hand && item.view.kind == HEARSAY_MESSAGE) following.finish(item.id);
     interrupt.begin(wait_ms < 0);
@@ -545,8 +581,15 @@ hearsay_code hearsay_client::ask_as_worker(const std::string& request) {
 }
 
 // Unlike other requests, one that a restart has cut off is sent again: see Work::send_outcomes().
-hearsay_code hearsay_client::settle_job(const std::string& id, const std::string& outcome) {
+hearsay_code hearsay_client::settle_job(const std::string& id, const std::string& outcome,
+                                        bool is_posted) {
     if (id == work->at_hand) work->at_hand.clear();
+    write_post_batch();  // what a job has posted comes before its end
+    if (is_posted && connection.fd() >= 0 && connection.is_ours() && listening_request == 0) {
+        work->owe(id, outcome, send(outcome));
+        posted.unanswered.emplace(last_id, 0);
+        return HEARSAY_OK;
+    }
     if (!connection.is_ours() || !work->owe(id, outcome)) return ask_as_worker(outcome);
     const Deadline deadline = deadline_in(timeout_ms);
     while (true) {
@@ -659,6 +702,10 @@ std::vector<std::string> hearsay_client::drop_messages() {
 hearsay_code hearsay_client::give_out(hearsay_item* out) {
     if (item.view.kind == HEARSAY_MESSAGE) listening.note_message(item.id);
     if (item.view.kind == HEARSAY_MESSAGE && work) work->at_hand = item.id;
+    if (item.view.kind == HEARSAY_ANSWER || item.view.kind == HEARSAY_ASKED) {
+        posted_questions.rename(item.id, item.view.kind == HEARSAY_ASKED);
+        item.point();
+    }
     is_retryable = item.view.kind == HEARSAY_ANSWER && hearsay::flag_at(item.line, "retryable");
     status_code = item.status_code;
     if (item.view.kind == HEARSAY_QUESTION) headers.note_question();
@@ -745,6 +792,7 @@ Failure hearsay_client::listen_again(const Deadline& deadline) {
 // The daemon forgets them with the connection.
 void hearsay_client::lose_questions() {
     deadlines.clear();
+    posted_questions.note_end_of_connection();
     for (const std::string& question : std::exchange(questions, {}))
         keep(Frame{R"({"event":"lost","question":")" + question + "\"}", {}});
 }
@@ -803,8 +851,9 @@ void hearsay_client::note_answer(std::string_view line) {
         json_member(json_member(line, "error"), "code") == "\"no_such_message\"";
     if (following.note_answer(request, !is_unknown)) return;
     const std::uint64_t number = json_number(request).value_or(0);
-    if (posted.note_answer(number, line)) return note_warnings(line);
     if (work && !hearsay::client::is_transient(line)) work->note_answer(number);
+    note_question_answer(number, line);
+    if (posted.note_answer(number, line)) return note_warnings(line);
     if (number != 0 && number >= repeated_from && number <= repeated_to) {
         note_warnings(line);
         // The program would otherwise wait for ever, for what it will not get.
@@ -820,6 +869,18 @@ void hearsay_client::note_answer(std::string_view line) {
         connection.close();  // the next connection asks again
     else
         refusal = line;
+}
+
+void hearsay_client::note_question_answer(std::uint64_t request, std::string_view line) {
+    const auto answer = posted_questions.note_answer(request, line);
+    if (!answer) return;
+    if (answer->id_at_daemon.empty()) {
+        for (Frame& frame : hearsay::client::frames_of_refusal(answer->own_id, line))
+            keep(std::move(frame));
+    } else {
+        questions.erase(answer->own_id);
+        questions.insert(answer->id_at_daemon);
+    }
 }
 
 Failure hearsay_client::receive(Frame& frame, const Deadline& deadline) {

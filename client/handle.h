@@ -22,6 +22,7 @@
 #include "client/patience.h"
 #include "client/per_process.h"
 #include "client/posted.h"
+#include "client/posted_questions.h"
 #include "client/readiness.h"
 #include "client/reconnect.h"
 #include "client/work.h"
@@ -91,6 +92,8 @@ struct hearsay_client {
     hearsay::client::Following following;
     hearsay::client::Deadlines deadlines;
     hearsay::client::Posted posted;
+    hearsay::client::PostBatch post_batch;
+    hearsay::client::PostedQuestions posted_questions;
     std::optional<std::uint32_t> poster_forks;  // the fork_count() at its last post
     std::optional<hearsay::client::KnownValues> watched;
     std::optional<hearsay::client::Work> work;  // also after it has left
@@ -112,7 +115,7 @@ struct hearsay_client {
     void (*on_warning)(const std::string&) = nullptr;  // for each of a reply's "warnings"
     std::atomic<bool> is_connected = false;            // as far as the program knows
     bool reconnects = false;
-    bool keeps_connection = false;                      // the call under way uses ask_this_daemon()
+    bool keeps_connection = false;                      // see keep_connection()
     std::atomic<bool> calls_wait_for_daemon = false;    // the program has asked for `reconnects`
     bool has_told_end = false;                          // next() has returned HEARSAY_CLOSED
     std::chrono::steady_clock::time_point opened_at{};  // the last connection
@@ -157,13 +160,15 @@ struct hearsay_client {
     }
     // Sends `members` ("\"op\":...", without braces) and `payload`; `reply` is then the answer.
     hearsay_code ask(std::string_view members, std::string_view payload = {});
-    // The same for what has no meaning to another daemon, so that none is waited for.
-    hearsay_code ask_this_daemon(std::string_view members, std::string_view payload = {});
+    // The rest of this call has no meaning to another daemon, so that none is waited for.
+    void keep_connection();
     const std::string& current_headers(bool is_reply) const {
         return lock->headers ? *lock->headers : headers.current(is_reply);
     }
-    // Sends a publish, whose answer goes to `posted`.
-    hearsay_code post(std::string_view members, std::string_view payload);
+    // Publishes a message, whose answer goes to `posted`. `members` lack its size.
+    hearsay_code post(std::string members, std::string_view payload, bool may_wait_for_more);
+    // Sends a request that publishes no message. It then has the id `last_id`.
+    hearsay_code post_request(std::string_view members, std::string_view payload);
     // Until the daemon has answered for all of them, or the connection has ended.
     hearsay_code await_posted();
     hearsay_code flush(std::size_t& failed);
@@ -179,7 +184,7 @@ struct hearsay_client {
     hearsay_code await_joined(const hearsay::client::Deadline& deadline);
     hearsay_code ask_as_worker(const std::string& request);
     // The same for a confirmation or release, which a queue's worker keeps until it is answered.
-    hearsay_code settle_job(const std::string& id, const std::string& outcome);
+    hearsay_code settle_job(const std::string& id, const std::string& outcome, bool is_posted);
     bool is_job_cancelled(const std::string& id);
     // All that was given out; the daemon has it on disk then.
     hearsay_code confirm_all();
@@ -198,10 +203,17 @@ private:
     };
     // The request then has the id `last_id`. If this handle reconnects, what a stopping daemon has
     // not taken goes to the next.
-    hearsay_code write_request(std::string_view members, std::string_view payload,
-                               hearsay::client::Patience& patience);
-    Written try_to_write(std::string_view members, std::string_view payload,
-                         hearsay::client::Patience& patience);
+    hearsay_code write_request(std::string_view members, std::string_view its_headers,
+                               std::string_view payload, hearsay::client::Patience& patience);
+    Written try_to_write(std::string_view members, std::string_view its_headers,
+                         std::string_view payload, hearsay::client::Patience& patience);
+    // Writes a request with so many messages, and leaves its answer to `posted`.
+    hearsay_code write_posted(std::string_view members, std::string_view its_headers,
+                              std::string_view payload, std::size_t count);
+    // If that fails, its messages count as failed, but for the last `reported` ones: the caller is
+    // told.
+    hearsay_code write_post_batch(std::size_t reported = 0);
+    void note_question_answer(std::uint64_t request, std::string_view line);
     // After the write of request `id` has failed. Returns the refusal of that or of the whole
     // connection; "" if there is none.
     std::string take_last_answers(std::uint64_t id);

@@ -28,7 +28,6 @@ using hearsay::client::topics_request;
 
 namespace {
 
-constexpr std::size_t kMessagesPerRequest = 1024;
 constexpr std::size_t kBytesPerRequest = std::size_t{4} << 20;
 
 std::string_view view_of(const hearsay_bytes& bytes) {
@@ -44,7 +43,7 @@ hearsay_code refuse_worker(hearsay_client* handle) {
 std::size_t request_size(const hearsay_bytes* payloads, std::size_t count) {
     std::size_t bytes = 0;
     std::size_t taken = 0;
-    while (taken < count && taken < kMessagesPerRequest) {
+    while (taken < count && taken < hearsay::client::kMessagesPerRequest) {
         bytes += payloads[taken].size;
         if (taken > 0 && bytes > kBytesPerRequest) break;
         ++taken;
@@ -65,10 +64,10 @@ hearsay_code publish_some(hearsay_client* handle, const std::string& head,
 }
 
 // `more` are further members of each request.
-hearsay_code publish_all(hearsay_client* handle, const char* topic, const hearsay_bytes* payloads,
-                         std::size_t count, const hearsay_publish_options* options,
-                         const std::string& more, std::size_t* accepted,
-                         bool ends_at_refusal = false) {
+hearsay_code publish_many(hearsay_client* handle, const char* topic, const hearsay_bytes* payloads,
+                          std::size_t count, const hearsay_publish_options* options,
+                          const std::string& more, std::size_t* accepted,
+                          bool ends_at_refusal = false) {
     if (accepted != nullptr) *accepted = 0;
     if (!is_safe_topic(topic)) return refuse_topic(handle);
     const auto is_missing = [](const hearsay_bytes& payload) {
@@ -76,25 +75,28 @@ hearsay_code publish_all(hearsay_client* handle, const char* topic, const hearsa
     };
     if (count > 0 && (payloads == nullptr || std::any_of(payloads, payloads + count, is_missing)))
         return handle->fail(HEARSAY_BAD_ARGUMENT, "payloads are needed");
-    const std::string head = publish_request(topic, options) + more;
+    return hearsay::client::publish_all(handle, publish_request(topic, options) + more,
+                                        {payloads, count}, accepted, ends_at_refusal);
+}
+
+}  // namespace
+
+hearsay_code hearsay::client::publish_all(hearsay_client* handle, const std::string& members,
+                                          std::span<const hearsay_bytes> payloads,
+                                          std::size_t* accepted, bool ends_at_refusal) {
     hearsay_code result = HEARSAY_OK;
-    while (count > 0 && !(ends_at_refusal && result == HEARSAY_REFUSED)) {
-        const std::size_t taken = request_size(payloads, count);
-        const hearsay_code code = publish_some(handle, head, payloads, taken);
-        if (code == HEARSAY_OK && options != nullptr &&
-            options->lifetime_ms > HEARSAY_KEPT_ABOVE_MS)
-            hearsay::client::note_reach(handle);
+    while (!payloads.empty() && !(ends_at_refusal && result == HEARSAY_REFUSED)) {
+        const std::size_t taken = request_size(payloads.data(), payloads.size());
+        const hearsay_code code = publish_some(handle, members, payloads.data(), taken);
+        if (code == HEARSAY_OK) note_reach(handle);
         if (code != HEARSAY_OK && code != HEARSAY_REFUSED) return code;
         if (code == HEARSAY_REFUSED) result = code;
         if (accepted != nullptr)
             *accepted += json_number(json_member(handle->reply, "accepted")).value_or(0);
-        payloads += taken;
-        count -= taken;
+        payloads = payloads.subspan(taken);
     }
     return result;
 }
-
-}  // namespace
 
 bool hearsay::client::is_safe_topic(const char* topic) {
     constexpr std::size_t kTopicSizeMax = 255;
@@ -252,8 +254,9 @@ hearsay_code hearsay_publish(hearsay_client* handle, const char* topic, const vo
 hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
                                   const hearsay_bytes* payloads, std::size_t count,
                                   const hearsay_publish_options* options, std::size_t* accepted) {
-    return guarded(
-        handle, [&] { return publish_all(handle, topic, payloads, count, options, "", accepted); });
+    return guarded(handle, [&] {
+        return publish_many(handle, topic, payloads, count, options, "", accepted);
+    });
 }
 
 hearsay_code hearsay_publish_jobs(hearsay_client* handle, const char* topic,
@@ -280,9 +283,9 @@ hearsay_code hearsay_enqueue_keyed_many(hearsay_client* handle, const char* queu
             return handle->fail(HEARSAY_BAD_ARGUMENT,
                                 "job_id, to and sealed are for hearsay_publish_job()");
         if (queue != nullptr && topic == nullptr) topic = "";
-        return publish_all(handle, topic, payloads, count, &job.options,
-                           hearsay::client::job_members(job, queue, job_key), accepted,
-                           job_key != nullptr);
+        return publish_many(handle, topic, payloads, count, &job.options,
+                            hearsay::client::job_members(job, queue, job_key), accepted,
+                            job_key != nullptr);
     });
 }
 

@@ -183,9 +183,33 @@ hearsay_code hearsay_publish_many(hearsay_client* handle, const char* topic,
  * hearsay_free() and exit() wait for the answers. A failure that no hearsay_flush() has reported is
  * printed on standard error, and the program's exit code becomes 120. With hearsay_set_reconnect(),
  * a message that a stopping daemon does not take goes to the next one. For the highest rates use
- * hearsay_publish_many(). */
+ * hearsay_post_with() and `more`. */
 hearsay_code hearsay_post(hearsay_client* handle, const char* topic, const void* payload,
                           size_t size, const hearsay_publish_options* options);
+
+/* Zero it, set `size`, then what you need. */
+typedef struct hearsay_post_options {
+    size_t size; /* sizeof(hearsay_post_options), so that members can be added */
+    hearsay_publish_options options;
+    const char* const* to; /* as of hearsay_publish_to(); NULL: all hosts */
+    size_t to_count;
+    int sealed; /* as hearsay_publish_sealed() */
+    /* Not 0: more messages follow at once, so this one may wait in a buffer of 32 KiB, and share a
+     * request with them. It leaves at the latest with a post without `more`, with hearsay_flush()
+     * or hearsay_next(), or before a later publish, question or reply; not that of hearsay_call().
+     * A crash or _exit() loses the buffer. */
+    int more;
+    /* With any of these five the message has to become a job: see hearsay_enqueue_keyed(). */
+    const char* queue;
+    const char* job_key;
+    const char* job_id;
+    uint32_t delay_ms;
+    uint32_t copies;
+} hearsay_post_options;
+
+/* hearsay_post() with all options of publishing. */
+hearsay_code hearsay_post_with(hearsay_client* handle, const char* topic, const void* payload,
+                               size_t size, const hearsay_post_options* options);
 /* Waits until the daemon has answered for all posted messages. `*failed`, which may be NULL, gets
  * how many since the last such report were refused, or cut off by the end of their connection; the
  * result is that of the first, HEARSAY_REFUSED or HEARSAY_CLOSED. None is sent again. After
@@ -327,6 +351,9 @@ hearsay_code hearsay_ask(hearsay_client* handle, const char* const* to, size_t c
 #define HEARSAY_ASK_SEALED 2u
 /* Without a responder the request waits for one, until its timeout. It needs hearsayd 0.7.0. */
 #define HEARSAY_ASK_WAIT_FOR_RESPONDER 4u
+/* hearsay_ask_one() returns when the request is written, which is much faster with many in flight.
+ * A refusal then comes as the HEARSAY_ANSWER "error". The id is known to this handle alone. */
+#define HEARSAY_ASK_POST 8u
 
 /* hearsay_ask() for one responder of many, chosen by load: one HEARSAY_ANSWER comes, then
  * HEARSAY_ASKED. Without a responder it is refused with "no_responders", or the answer is "nobody".
@@ -339,7 +366,7 @@ hearsay_code hearsay_ask_one(hearsay_client* handle, const char* const* to, size
 /* Zero it, set `size`, then what you need. */
 typedef struct hearsay_call_options {
     size_t size;           /* sizeof(hearsay_call_options), so that members can be added */
-    unsigned flags;        /* as of hearsay_ask_one() */
+    unsigned flags;        /* as of hearsay_ask_one(), but for HEARSAY_ASK_POST */
     const char* const* to; /* as of hearsay_publish_to(); NULL: all hosts */
     size_t to_count;
     const char* const* headers; /* "NAME=VALUE"; those of hearsay_set_headers() are not sent */
@@ -416,6 +443,11 @@ hearsay_code hearsay_reply(hearsay_client* handle, const char* question_id, cons
  * the request; hearsay_reply() fails it with HEARSAY_STATUS_UNKNOWN. */
 hearsay_code hearsay_reply_with_status(hearsay_client* handle, const char* question_id,
                                        const void* payload, size_t size, hearsay_status status);
+/* The same, but it returns when the reply is written, which is much faster with many questions at
+ * hand. Only the asker learns of a refusal. hearsay_flush(), closing and exit() wait for the
+ * daemon. */
+hearsay_code hearsay_post_reply(hearsay_client* handle, const char* question_id,
+                                const void* payload, size_t size, hearsay_status status);
 
 /* ---- sealed messages -------------------------------------------------------------------- */
 
@@ -685,6 +717,10 @@ int hearsay_is_job_cancelled(hearsay_client* handle, const char* job_id);
 
 /* All that follows is for both kinds of worker. This changes `limit`; it keeps the jobs it has. */
 hearsay_code hearsay_set_job_limit(hearsay_client* handle, uint32_t limit);
+/* hearsay_confirm() that returns when the confirmation is written, which is much faster with a
+ * `limit` above 1. The worker does not learn whether the job was still its own. hearsay_flush(),
+ * closing and exit() wait for the daemon. */
+hearsay_code hearsay_post_confirm(hearsay_client* handle, const char* job_id);
 /* Hands a job back, to be offered again after `delay_ms`. `failed` not 0: it counts as an attempt,
  * and without a delay a queue backs off: a second, doubling up to an hour.
  * This and the next three are refused with "no_such_message" if the job is no longer this worker's.

@@ -216,6 +216,12 @@ public:
               const hearsay_publish_options& options = {}) {
         check(hearsay_post(locked(), topic.c_str(), payload.data(), payload.size(), &options));
     }
+    // It sets `options.size`.
+    void post_with(const std::string& topic, std::string_view payload,
+                   hearsay_post_options options) {
+        options.size = sizeof options;
+        check(hearsay_post_with(locked(), topic.c_str(), payload.data(), payload.size(), &options));
+    }
     void flush() { check(hearsay_flush(locked(), nullptr)); }
     // Returns payloads.size(). If any is refused it throws, and Error::accepted() has the count.
     std::size_t publish_many(const std::string& topic, const std::vector<std::string>& payloads,

@@ -7,8 +7,10 @@
 #include <cstdio>
 #include <memory>
 #include <mutex>
+#include <set>
 
 #include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "client/call.h"
 #include "client/fork_count.h"
 #include "client/requests.h"
@@ -18,6 +20,10 @@ namespace {
 
 // Python ends with this code when it cannot flush its output, and so does its hearsay module.
 constexpr int kExitUnflushed = 120;
+
+// Linux takes a write of 32 KiB whole or not at all (unix_stream_sendmsg), so a daemon that stops
+// never gets half of a batch. The rest is for its id and the names of members.
+constexpr std::size_t kBatchBytesMax = (std::size_t{32} << 10) - 128;
 
 // The handles with which this process has posted.
 struct Posters {
@@ -36,13 +42,6 @@ Posters& posters() {
     if (known != nullptr && known->forks == fork_count()) return *known;
     auto fresh = std::make_unique<Posters>();
     return current_posters.compare_exchange_strong(known, fresh.get()) ? *fresh.release() : *known;
-}
-
-void note_poster(hearsay_client* handle) {
-    if (handle->poster_forks == fork_count()) return;
-    const std::scoped_lock lock(posters().mutex);
-    posters().handles.insert(handle);
-    handle->poster_forks = fork_count();
 }
 
 void report_unflushed(hearsay_client* handle, const char* occasion) {
@@ -69,6 +68,14 @@ void report_unflushed(hearsay_client* handle, const char* occasion) {
 }  // namespace
 }  // namespace hearsay::client
 
+void hearsay::client::note_poster(hearsay_client* handle) {
+    if (handle->poster_forks == fork_count()) return;
+    const std::scoped_lock lock(posters().mutex);
+    posters().handles.insert(handle);
+    handle->poster_forks = fork_count();
+    handle->post_batch = {};  // in the child of a fork, it is the parent's to send
+}
+
 void hearsay::client::settle_posts(hearsay_client* handle) noexcept {
     if (!handle->poster_forks || handle->poster_forks != fork_count()) return;
     {
@@ -79,26 +86,60 @@ void hearsay::client::settle_posts(hearsay_client* handle) noexcept {
 }
 
 bool hearsay::client::Posted::note_answer(std::uint64_t request, std::string_view line) {
-    if (unanswered.erase(request) == 0) return false;
-    if (!flag_at(line, "ok") && failed++ == 0) refusal = line;
+    const auto found = unanswered.extract(request);
+    if (!found) return false;
+    // An error without a count is about all messages of the request.
+    if (!flag_at(line, "ok"))
+        note_failure(json_number(json_member(line, "refused")).value_or(found.mapped()), line);
     return true;
 }
 
+void hearsay::client::Posted::note_failure(std::size_t count, std::string_view its_refusal) {
+    if (failed == 0 && count > 0) refusal = its_refusal;
+    failed += count;
+}
+
 void hearsay::client::Posted::note_end_of_connection() {
-    failed += unanswered.size();
+    for (const auto& [request, count] : unanswered) note_failure(count);
     unanswered.clear();
+}
+
+bool hearsay::client::PostBatch::has_room(std::size_t size) const {
+    const std::size_t used = members.size() + headers.size() + sizes.size() + payloads.size();
+    return count < kMessagesPerRequest && used <= kBatchBytesMax && size <= kBatchBytesMax - used;
+}
+
+void hearsay::client::PostBatch::add(std::string_view payload) {
+    payloads += payload;
+    if (count++ > 0) sizes += ',';
+    append_number(sizes, payload.size());
+}
+
+std::string hearsay::client::PostBatch::request() const {
+    return members +
+           (count == 1 ? R"(,"size":)" + sizes : R"(,"brief":true,"sizes":[)" + sizes + "]");
 }
 
 hearsay_code hearsay_post(hearsay_client* handle, const char* topic, const void* payload,
                           std::size_t size, const hearsay_publish_options* options) {
+    hearsay_post_options all{};
+    all.size = sizeof all;
+    if (options != nullptr) all.options = *options;
+    return hearsay_post_with(handle, topic, payload, size, &all);
+}
+
+hearsay_code hearsay_post_with(hearsay_client* handle, const char* topic, const void* payload,
+                               std::size_t size, const hearsay_post_options* options) {
     return hearsay::client::guarded(handle, [&] {
-        if (!hearsay::client::is_safe_topic(topic)) return hearsay::client::refuse_topic(handle);
+        const hearsay_post_options chosen =
+            hearsay::client::whole_of(options, "hearsay_post_options");
+        std::string members = hearsay::client::publish_members(topic, chosen);
         if (payload == nullptr && size > 0)
             return handle->fail(HEARSAY_BAD_ARGUMENT, "a payload is needed");
         hearsay::client::note_poster(handle);
-        return handle->post(
-            hearsay::client::publish_request(topic, options) + R"(,"size":)" + std::to_string(size),
-            {static_cast<const char*>(payload), size});
+        // A job's id is for one message.
+        return handle->post(std::move(members), {static_cast<const char*>(payload), size},
+                            chosen.more != 0 && chosen.job_id == nullptr);
     });
 }
 

@@ -25,6 +25,7 @@ std::string refusal_text(std::string_view reply);
 
 // The daemon would read the payload of a longer line as requests.
 inline constexpr std::size_t kRequestSizeMax = std::size_t{64} << 10;
+inline constexpr std::size_t kMessagesPerRequest = 1024;
 inline constexpr const char* kRequestLimits = "the headers and the selection exceed 64 KiB";
 std::string request_line(std::uint64_t id, std::string_view members);
 
