@@ -1,3 +1,5 @@
+#include <fcntl.h>
+#include <poll.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -13,6 +15,7 @@
 #include <utility>
 
 #include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "api/status.h"
 #include "base/utf8.h"
 #include "cli/queue_views.h"
@@ -32,7 +35,12 @@ namespace {
 
 using Clock = std::chrono::steady_clock;
 
-constexpr std::size_t kLinesPerRequest = 1024;
+// Input is gathered up to here, and a pipe is to hold as much while a request is open. A socket
+// takes that much at once, so a daemon that stops seldom gets half of a request.
+constexpr std::size_t kGatheredMax = std::size_t{128} << 10;
+// Key exchanges for one request: each line takes one, and one more for each recipient. The daemon
+// is silent until it has done all.
+constexpr std::size_t kSealingsMax = 512;
 // How long lines wait for a daemon that is restarted: longer than an upgrade takes.
 constexpr auto kAwayMax = std::chrono::minutes(1);
 
@@ -224,20 +232,52 @@ private:
     bool has_waited_ = false;
 };
 
-// Throws unless all are accepted. With --to there is only one.
+// All members of the request but its sizes. Throws Error.
+std::string request_members(const PublishOptions& options, const std::vector<std::string>& to) {
+    const hearsay_job_options job = job_options(options);
+    std::vector<const char*> words;
+    words.reserve(to.size());
+    for (const std::string& word : to) words.push_back(word.c_str());
+    hearsay_post_options all{};
+    all.options = job.options;
+    all.to = words.empty() ? nullptr : words.data();
+    all.to_count = words.size();
+    all.sealed = words.empty() ? 0 : job.sealed;
+    all.queue = options.queue ? options.queue->c_str() : nullptr;
+    all.job_key = options.job_key ? options.job_key->c_str() : nullptr;
+    all.job_id = job.job_id;
+    all.delay_ms = job.delay_ms;
+    all.copies = options.needs_queue() ? std::max(job.copies, 1U) : 0;
+    return publish_members(options.topic.c_str(), all);
+}
+
+std::size_t lines_per_request(const PublishOptions& options) {
+    if (options.is_sealed) return std::max<std::size_t>(kSealingsMax / (options.to.size() + 1), 1);
+    // A long selection leaves no room for the sizes.
+    return json_list_of(options.to).size() > kRequestSizeMax / 2 ? 1 : kMessagesPerRequest;
+}
+
+// Throws unless all are accepted.
 void publish_together(Client& client, const PublishOptions& options,
                       const std::vector<std::string>& lines) {
-    if (!options.to.empty())
-        publish_alone(client, options, options.topic, lines.front());
-    else if (options.job_key)
-        client.enqueue_keyed_many(options.queue, options.topic, *options.job_key, lines,
-                                  job_options(options));
-    else if (options.queue)
-        client.enqueue_many(*options.queue, options.topic, lines, job_options(options));
-    else if (options.needs_queue())
-        client.publish_jobs(options.topic, lines, job_options(options));
-    else
-        client.publish_many(options.topic, lines, publish_options(options));
+    std::vector<hearsay_bytes> payloads;
+    payloads.reserve(lines.size());
+    for (const std::string& line : lines) payloads.push_back({line.data(), line.size()});
+    std::size_t accepted = 0;
+    const hearsay_code code = guarded(client.get(), [&] {
+        return publish_all(client.get(), request_members(options, options.to), payloads, &accepted,
+                           options.job_key.has_value());
+    });
+    if (code != HEARSAY_OK)
+        throw Error(code, client.last_error().c_str(), client.last_code(), accepted);
+}
+
+// Waits for input, and then takes all that has come, up to about `size_max`. False: it has ended.
+bool gather_input(std::string& input, std::size_t size_max) {
+    pollfd more{STDIN_FILENO, POLLIN, 0};
+    while (read_input(input))
+        if (input.size() >= size_max || poll(&more, 1, 0) != 1) return true;
+    return false;
 }
 
 // The accepted lines need not be the first ones, since a short job may fit where a long one has
@@ -309,13 +349,16 @@ void publish_lines(const Globals& globals, PublishOptions options) {
     std::string input;
     Lines text(kPayloadSizeMax);
     Doubts doubts;
-    const std::size_t most = options.to.empty() ? kLinesPerRequest : 1;
+    const std::size_t most = lines_per_request(options);
+    // If this fails, the writer of the pipe only waits sooner.
+    fcntl(STDIN_FILENO, F_SETPIPE_SZ, static_cast<int>(kGatheredMax));
     // The later jobs of a key must not run without one that was refused.
     const auto has_gap = [&] { return options.job_key && refused + text.too_long() > 0; };
     bool is_end = false;
     bool has_failed = false;
     while (!is_end && !has_failed && !has_gap()) {
-        is_end = !read_input(input);
+        // Without waiting, a larger burst would be refused where smaller ones fit.
+        is_end = !gather_input(input, options.is_no_wait ? 0 : kGatheredMax);
         const std::vector<std::string> lines = text.take(input, is_end);
         doubts.look(lines, text.too_long());
         std::span<const std::string> rest(lines);
@@ -355,13 +398,10 @@ void publish_lines(const Globals& globals, PublishOptions options) {
 // Lets the daemon refuse the job as it would refuse the real one. A daemon of 0.6.0 refuses the key
 // instead, which says nothing about the job.
 void check_job(Visit& visit, const PublishOptions& options) {
-    const hearsay_job_options job = job_options(options);
-    const std::string request = publish_request(options.topic.c_str(), &job.options) +
-                                job_members(job, options.queue ? options.queue->c_str() : nullptr,
-                                            options.job_key ? options.job_key->c_str() : nullptr) +
-                                R"(,"dry_run":true,"size":0)";
     Client& client = visit.client();
-    const hearsay_code code = guarded(client.get(), [&] { return client.get()->ask(request); });
+    const hearsay_code code = guarded(client.get(), [&] {
+        return client.get()->ask(request_members(options, {}) + R"(,"dry_run":true,"size":0)");
+    });
     if (code != HEARSAY_OK && client.last_error().find("dry_run") == std::string::npos)
         throw visit.stop_for(Error(code, client.last_error().c_str(), client.last_code()));
 }

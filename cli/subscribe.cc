@@ -10,6 +10,7 @@
 
 #include "addons/duties/duty.h"
 #include "api/json/reader.h"
+#include "api/json/writer.h"
 #include "cli/exec/exec.h"
 #include "cli/exec/member_changes.h"
 #include "cli/exec/once_events.h"
@@ -21,6 +22,7 @@
 #include "cli/verbs.h"
 #include "client/handle.h"
 #include "config/handlers/handlers.h"
+#include "crypto/ids.h"
 #include "os/process/program.h"
 #include "os/signals.h"
 #include "platform/fields.h"
@@ -81,13 +83,21 @@ std::string_view payload_of(const hearsay_item& item) {
     return {static_cast<const char*>(item.payload), item.payload_size};
 }
 
+// The daemon has escaped its members as this command does, so they are copied.
 void print_message_json(const hearsay_item& item) {
-    Json object{{"schema", 1}};
-    object.update(Json::parse(item.line, nullptr, false));
-    object.erase("event");
-    object.erase("size");
-    add_payload(object, payload_of(item));
-    print_json_line(object);
+    const std::string_view members = item.line;
+    const std::string_view payload = payload_of(item);
+    std::string line = R"({"schema":1)";
+    line.reserve(members.size() + payload.size() + 64);
+    ObjectScanner scanner(members);
+    for (std::string_view key, value; scanner.next(key, value);)
+        if (key != "event" && key != "size") (line += ',').append(key.data() - 1, value.end());
+    if (is_utf8(payload))
+        append_json_string(line += R"(,"payload":)", payload);
+    else
+        append_json_string(line += R"(,"payload_base64":)", crypto::base64(bytes_of(payload)));
+    line += "}\n";
+    std::fwrite(line.data(), 1, line.size(), stdout);
 }
 
 void print_message(const hearsay_item& item, const SubscribeOptions& options,
