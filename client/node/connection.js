@@ -8,10 +8,14 @@ const { HearsayError, refusalOf } = require("./errors");
 const { TrackingSocket } = require("./tracking-socket");
 
 /** @typedef {Record<string, any>} Line A request, reply or event of docs/reference/API.md. */
-/** @typedef {{line: Line, payload: Buffer, peer?: Line}} Frame A short line has its host in `peer`. */
+/**
+ * A short line has its host in `peer`. The event `messages` has `payloads`.
+ * @typedef {{line: Line, payload: Buffer, payloads?: Buffer[], peer?: Line}} Frame
+ */
 /** @typedef {{take: (frame: Frame) => void, reject: (error: unknown) => void}} Waiter */
 
 const LINE_MAX = 64 << 10;
+const IDS_MAX = 1024; // that the daemon takes in one request
 const NEWLINE = 10;
 const SURROGATE = /\p{Surrogate}/u;
 const RETRY_PAUSE_MS = 100;
@@ -149,13 +153,20 @@ class Connection {
     this.missing = 1;
     if (end < 0) return undefined;
     const line = parse(buffer.toString("utf8", begin, end));
-    const next = end + 1 + (line.size ?? 0);
-    this.missing = next - buffer.length;
+    /** @type {number[] | undefined} */
+    const sizes = line.sizes;
+    this.missing = end + 1 + (sizes?.reduce((sum, size) => sum + size, 0) ?? line.size ?? 0) - buffer.length;
     if (this.missing > 0) return undefined;
-    this.begin = next;
-    const payload = Buffer.allocUnsafe(next - end - 1); // a view would pin the whole buffer
-    buffer.copy(payload, 0, end + 1, next);
-    return { line, payload, peer: this.peers.get(line.peer) };
+    this.begin = end + 1;
+    const payloads = sizes?.map((size) => this.#cutPayload(size));
+    return { line, payload: this.#cutPayload(line.size ?? 0), payloads, peer: this.peers.get(line.peer) };
+  }
+
+  /** @param {number} size */
+  #cutPayload(size) {
+    const payload = Buffer.allocUnsafe(size); // a view would pin the whole buffer
+    this.buffer.copy(payload, 0, this.begin, this.begin += size);
+    return payload;
   }
 
   /** Reads what take() has found missing. */
@@ -320,6 +331,14 @@ function checked(key, value) {
   return value;
 }
 
+/**
+ * The keys of a request that name these messages or jobs.
+ * @param {{id: string}[]} named
+ */
+function keysOfIds(named) {
+  return named.length === 1 ? { message: named[0].id } : { messages: named.map(({ id }) => id) };
+}
+
 /** @param {string} text @returns {Line} */
 function parse(text) {
   try {
@@ -364,4 +383,4 @@ function abortable(promise, signal) {
   });
 }
 
-module.exports = { Connection, Multiplexer, RETRY_PAUSE_MS, abortable, encode, onAbort };
+module.exports = { Connection, GATHER_MS, IDS_MAX, Multiplexer, RETRY_PAUSE_MS, abortable, encode, keysOfIds, onAbort };

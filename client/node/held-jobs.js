@@ -1,14 +1,19 @@
 "use strict";
 
+const { GATHER_MS, IDS_MAX, keysOfIds } = require("./connection");
 const { HearsayError } = require("./errors");
 
 /** @typedef {import("./connection").Line} Line */
 /**
- * `key` is the id of the request with its `outcome`, a confirmation or release.
- * @typedef {{id: string, key: number, cancel: AbortController, outcome?: Line, isStarted?: boolean}} HeldJob
+ * `outcome` is its confirmation or release. `isAborted` spares making the signal of `cancel`, which is costly.
+ * @typedef {{id: string, cancel: AbortController, isAborted?: boolean, outcome?: Line, isStarted?: boolean}} HeldJob
  */
 
-const RESUME_MAX = 1024; // ids that the daemon takes in one request
+/** @param {HeldJob} job @param {Error} [reason] */
+function abort(job, reason) {
+  job.isAborted = true;
+  job.cancel.abort(reason);
+}
 
 /**
  * Carries a worker's jobs from one connection to the next. It has each from its arrival until the daemon has answered
@@ -16,9 +21,14 @@ const RESUME_MAX = 1024; // ids that the daemon takes in one request
  */
 class HeldJobs {
   #send;
-  #lastKey = 0;
-  /** @type {Map<number, HeldJob>} */
-  #jobs = new Map();
+  #lastId = 0;
+  /** @type {Set<HeldJob>} */
+  #jobs = new Set();
+  /** @type {Map<number, HeldJob[]>} By the id of the request with their outcome, on this connection. */
+  #asked = new Map();
+  /** @type {HeldJob[]} Their confirmations wait for the end of this turn. */
+  #gathered = [];
+  #confirmedAt = 0;
   /** @type {Set<HeldJob>} Those that the present connection has yet to resume. */
   #suspended = new Set();
 
@@ -33,21 +43,38 @@ class HeldJobs {
 
   /** @param {string} id @returns {HeldJob} */
   add(id) {
-    const job = { id, key: ++this.#lastKey, cancel: new AbortController() };
-    this.#jobs.set(job.key, job);
+    const job = { id, cancel: new AbortController() };
+    this.#jobs.add(job);
     return job;
   }
 
-  /** @param {HeldJob} job */
-  extend(job) {
-    if (!job.outcome) this.#sendFor(job, { op: "extend", id: "extend" });
+  /** @param {HeldJob[]} jobs */
+  extend(jobs) {
+    this.#sendFor(jobs.filter((job) => !job.outcome), { op: "extend", id: "extend" });
   }
 
   /** @param {HeldJob} job @param {Line} outcome */
   settle(job, outcome) {
     if (job.outcome) return;
-    this.#sendFor(job, outcome);
+    this.#sendFor([job], outcome);
     job.outcome = outcome;
+  }
+
+  /**
+   * Confirms it together with the others of this turn of the event loop, unless the last request is a while ago.
+   * @param {HeldJob} job
+   */
+  confirmSoon(job) {
+    if (job.outcome) return;
+    job.outcome = { op: "confirm" };
+    this.#gathered.push(job);
+    if (performance.now() - this.#confirmedAt >= GATHER_MS) this.confirmGathered();
+    else if (this.#gathered.length === 1) process.nextTick(() => this.confirmGathered());
+  }
+
+  confirmGathered() {
+    this.#sendFor(this.#gathered.splice(0), { op: "confirm" });
+    this.#confirmedAt = performance.now();
   }
 
   /**
@@ -55,14 +82,17 @@ class HeldJobs {
    * @param {Line} reply
    */
   noteAnswer({ id, error }) {
-    if (!error?.retryable) this.#jobs.delete(id); // otherwise the daemon is about to close the connection
-    return this.#jobs.has(id);
+    const jobs = this.#asked.get(id) ?? [];
+    this.#asked.delete(id);
+    if (error?.retryable) return jobs.length > 0; // the daemon is about to close the connection
+    for (const job of jobs) this.#jobs.delete(job);
+    return false;
   }
 
   /** @param {string} id */
   cancel(id) {
     for (const job of this.#jobs.values()) {
-      if (job.id === id) job.cancel.abort(new HearsayError("cancelled", "the job was cancelled"));
+      if (job.id === id) abort(job, new HearsayError("cancelled", "the job was cancelled"));
     }
   }
 
@@ -78,7 +108,8 @@ class HeldJobs {
 
   /** The connection has ended. */
   suspend() {
-    this.#suspended = new Set(this.#jobs.values());
+    this.#suspended = new Set(this.#jobs);
+    this.#asked.clear();
   }
 
   loseSuspended() {
@@ -87,7 +118,7 @@ class HeldJobs {
 
   /** Those for the next request. */
   toResume() {
-    return [...this.#suspended].slice(0, RESUME_MAX);
+    return [...this.#suspended].slice(0, IDS_MAX);
   }
 
   /**
@@ -99,7 +130,7 @@ class HeldJobs {
     for (const job of this.toResume()) {
       if (!resumed.has(job.id)) this.#lose(job);
       this.#suspended.delete(job);
-      if (job.outcome) this.#sendFor(job, job.outcome);
+      if (job.outcome) this.#sendFor([job], job.outcome);
     }
     return this.#suspended.size > 0;
   }
@@ -110,17 +141,21 @@ class HeldJobs {
    */
   #lose(job) {
     if (job.outcome?.op !== "confirm") {
-      this.#jobs.delete(job.key);
+      this.#jobs.delete(job);
       this.#suspended.delete(job);
     }
-    job.cancel.abort();
+    abort(job);
   }
 
-  /** @param {HeldJob} job @param {Line} request */
-  #sendFor(job, request) {
-    if (!this.#jobs.has(job.key) || this.#suspended.has(job)) return;
-    this.#send({ ...request, id: request.id ?? job.key, message: job.id });
+  /** @param {HeldJob[]} jobs @param {Line} request */
+  #sendFor(jobs, request) {
+    const held = jobs.filter((job) => this.#jobs.has(job) && !this.#suspended.has(job));
+    for (let some; (some = held.splice(0, IDS_MAX)).length > 0;) {
+      const id = request.id ?? ++this.#lastId;
+      this.#send({ ...request, id, ...keysOfIds(some) });
+      if (!request.id) this.#asked.set(id, some);
+    }
   }
 }
 
-module.exports = { HeldJobs };
+module.exports = { HeldJobs, abort };

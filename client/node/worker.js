@@ -4,12 +4,13 @@ const { inspect, types } = require("node:util");
 const { onAbort } = require("./connection");
 const { HearsayError, PermanentFailure } = require("./errors");
 const { Handlers } = require("./handlers");
-const { HeldJobs } = require("./held-jobs");
+const { HeldJobs, abort } = require("./held-jobs");
 const { checkOptions } = require("./options");
 const { Stream, seconds } = require("./stream");
-const { messageOf } = require("./subscription");
+const { messagesOf } = require("./subscription");
 
 /** @typedef {import("./connection").Line} Line */
+/** @typedef {import("./held-jobs").HeldJob} HeldJob */
 /** @typedef {import("./index").Job} Job */
 /** @typedef {import("./index").Worker} Api */
 
@@ -45,6 +46,11 @@ class Worker {
   #hasLeft = false; // on that connection
   /** @type {NodeJS.Timeout | undefined} Runs while the jobs of a queue wait for the daemon's restart. */
   #parking;
+  /** @type {Map<HeldJob, number>} The jobs whose handlers run, with their deadlines, of which the first is the next. */
+  #running = new Map();
+  /** @type {NodeJS.Timeout | undefined} One for all running jobs, so that a short job needs none. */
+  #keeping;
+  #extendAt = 0;
 
   /**
    * @param {import("./stream").Context} context @param {"queue" | "group"} kind @param {string} name
@@ -75,7 +81,7 @@ class Worker {
     // The time to confirm also runs while a job waits here, so take no more than can run.
     this.#request = () => ({
       op: "subscribe", topics: topics.length > 0 || kind === "group" ? topics : undefined, [kind]: name,
-      limit: (this.#told = this.#limit), timeout: seconds(timeoutMs), attempts, since: seconds(sinceMs),
+      limit: (this.#told = this.#limit), timeout: seconds(timeoutMs), attempts, since: seconds(sinceMs), runs: true,
       ...kind === "queue" && { ...leases, resume: this.#held.toResume().map((job) => job.id) },
     });
     const join = () => ({ ...this.#request(), recall: true }); // `recall` lasts for the connection
@@ -90,7 +96,7 @@ class Worker {
   async start() {
     const reply = await this.#stream.start(this.#kind === "queue");
     this.closed = this.#stream.serve(reply, (frame) => this.#handle(frame));
-    onAbort(this.#stream.life.signal, () => this.#endParking());
+    onAbort(this.#stream.life.signal, () => this.#noteEnd());
     this.closed.catch((error) => this.#warn(`a worker of ${this.#title} has ended: ${error.message}`));
     return this;
   }
@@ -135,8 +141,8 @@ class Worker {
   }
 
   /** @param {import("./connection").Frame} frame */
-  async #handle({ line, payload }) {
-    if (line.event === "message") await this.#take(line, payload);
+  async #handle({ line, payloads = [] }) {
+    if (line.event === "messages") await this.#take(messagesOf(line, payloads, (...parts) => this.#hold(...parts)));
     else if (line.event) this.#noteEvent(line);
     else this.#noteReply(line);
     this.#endIfDrained();
@@ -174,6 +180,12 @@ class Worker {
     this.#endIfDrained();
   }
 
+  #noteEnd() {
+    this.#held.confirmGathered();
+    this.#endParking();
+    for (const held of this.#running.keys()) if (held.outcome) abort(held); // its handler has settled it, and runs on
+  }
+
   #endParking() {
     clearTimeout(this.#parking);
     this.#parking = undefined;
@@ -197,43 +209,51 @@ class Worker {
     }
   }
 
-  /**
-   * It reads on while up to a limit's worth of jobs wait, so that these keep no other from being resumed.
-   * @param {Line} line @param {Buffer} payload
-   */
-  async #take(line, payload) {
-    const held = this.#held.add(line.id);
+  /** @param {import("./subscription").Received} message @param {Line} entry */
+  #hold(message, entry) {
+    const held = this.#held.add(message.id);
     const endsWithConnection = this.#kind === "group" && this.#options.runMaxMs === undefined;
-    const { signal } = endsWithConnection && this.#stream.connection?.life || held.cancel;
-    /** @type {Job} */
-    const job = {
-      ...messageOf(line, payload), attempt: line.attempt, signal,
-      jobKey: line.queue && line.headers?.["hearsay-job-key"],
-      confirm: () => this.#held.settle(held, { op: "confirm" }),
-      extend: () => this.#held.extend(held),
-      release: (delayMs) => this.#held.settle(held, { op: "release", failed: false, delay: seconds(delayMs) }),
-    };
-    this.#starting = this.#starting.then(async () => {
-      // This waits only if a handler still runs whose job has timed out, is lost or was settled early.
-      const isUnwanted = () => this.#isLeaving || held.outcome !== undefined; // a recall has settled it
-      await this.#handlers.until(() => isUnwanted() || this.#handlers.running.size < this.#places);
-      this.#waiting--;
-      if (isUnwanted() || job.signal.aborted) job.release();
-      else this.#handlers.start(() => this.#run(job, held));
+    const connection = endsWithConnection ? this.#stream.connection?.life : undefined;
+    Object.defineProperty(message, "signal", {
+      get: () => (connection ?? held.cancel).signal, enumerable: true, configurable: true,
     });
-    if (++this.#waiting > this.#limit) await this.#starting;
+    const job = /** @type {Job} */ (Object.assign(message, {
+      attempt: entry.attempt, jobKey: entry.queue && entry.headers?.["hearsay-job-key"],
+      confirm: () => this.#held.settle(held, { op: "confirm" }),
+      extend: () => this.#held.extend([held]),
+      release: (/** @type {number=} */ delayMs) =>
+        this.#held.settle(held, { op: "release", failed: false, delay: seconds(delayMs) }),
+    }));
+    return { job, held, isLost: () => connection?.signal.aborted ?? held.isAborted };
   }
 
-  /** @param {Job} job @param {import("./held-jobs").HeldJob} held */
+  /**
+   * It reads on while up to a limit's worth of jobs wait, so that these keep no other from being resumed.
+   * @param {{job: Job, held: HeldJob, isLost: () => boolean | undefined}[]} arrived
+   */
+  async #take(arrived) {
+    this.#starting = this.#starting.then(async () => {
+      for (const { job, held, isLost } of arrived) {
+        // This waits only if a handler still runs whose job has timed out, is lost or was settled early.
+        const isUnwanted = () => this.#isLeaving || held.outcome !== undefined; // a recall has settled it
+        await this.#handlers.until(() => isUnwanted() || this.#handlers.running.size < this.#places);
+        this.#waiting--;
+        if (isUnwanted() || isLost()) job.release();
+        else this.#handlers.start(() => this.#run(job, held));
+      }
+    });
+    if ((this.#waiting += arrived.length) > this.#limit) await this.#starting;
+  }
+
+  /** @param {Job} job @param {HeldJob} held */
   async #run(job, held) {
     held.isStarted = true;
-    const stopExtending = this.#keep(job, held.cancel);
-    // A handler may run on after it has settled its job.
-    const stopListening = onAbort(this.#stream.life.signal, () => held.outcome && held.cancel.abort());
+    this.#running.set(held, performance.now() + (this.#options.runMaxMs ?? Infinity));
+    if (this.#options.runMaxMs !== undefined && !this.#keeping) this.#keep(false);
     try {
       const result = await this.#handler(job);
       if (types.isGeneratorObject(result)) throw new TypeError("a generator would never run; a handler cannot yield");
-      job.confirm();
+      this.#held.confirmSoon(held);
     } catch (error) {
       this.#warn(`attempt ${job.attempt} at the job ${job.id} of ${job.topic} has failed: ${inspect(error)}`);
       this.#held.settle(held, {
@@ -242,29 +262,28 @@ class Worker {
         final: error instanceof PermanentFailure || undefined,
       });
     } finally {
-      stopExtending();
-      stopListening();
+      this.#running.delete(held);
     }
   }
 
   /**
-   * Extends the job until `runMaxMs` is over, and then aborts its signal. Returns what stops both.
-   * @param {Job} job @param {AbortController} cancel
+   * Extends each running job until `runMaxMs` is over, and then aborts its signal.
+   * @param {boolean} hasWaited is false when the first job starts
    */
-  #keep(job, cancel) {
+  #keep(hasWaited) {
     const { runMaxMs, timeoutMs } = this.#options;
-    if (runMaxMs === undefined) return () => {};
-    const deadline = performance.now() + runMaxMs;
-    const pauseMs = Math.min(timeoutMs / 3, TIMER_MAX_MS); // so that one extension may be late
-    let timer = setTimeout(extend, Math.min(pauseMs, runMaxMs)).unref();
-    function extend() {
-      const leftMs = deadline - performance.now();
-      if (cancel.signal.aborted) return;
-      if (leftMs <= 0) return cancel.abort(new HearsayError("overdue", `it has run longer than ${runMaxMs} ms`));
-      job.extend();
-      timer = setTimeout(extend, Math.min(pauseMs, leftMs)).unref();
+    const now = performance.now();
+    for (const [held, deadline] of this.#running) {
+      if (deadline > now || held.isAborted) continue;
+      abort(held, new HearsayError("overdue", `it has run longer than ${runMaxMs} ms`));
     }
-    return () => clearTimeout(timer);
+    const kept = [...this.#running].filter(([held]) => !held.isAborted);
+    if (hasWaited && now >= this.#extendAt) this.#held.extend(kept.map(([held]) => held));
+    if (now >= this.#extendAt) this.#extendAt = now + timeoutMs / 3; // so that one extension may be late
+    this.#keeping = undefined;
+    if (kept.length === 0) return;
+    const pauseMs = Math.min(this.#extendAt - now, kept[0][1] - now, TIMER_MAX_MS);
+    this.#keeping = setTimeout(() => this.#keep(true), pauseMs).unref();
   }
 
   /** @param {string} text */

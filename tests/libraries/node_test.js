@@ -52,6 +52,20 @@ withHosts("a queue takes options without topics, and loses jobs only by force", 
   assert.deepEqual(await queues.list(), []);
 });
 
+withHosts("messages of one line are apart, and end with their subscription", 1, async (client) => {
+  for (let number = 0; number < 100; number++) await client.post("t", `${number}`, { headers: { a: "b" } });
+  await client.flush();
+  const messages = await client.subscribe("t", { sinceMs: 60000 });
+  const ids = [];
+  for await (const { id, payload, headers } of messages) {
+    assert.deepEqual([`${payload}`, headers], [`${ids.length}`, { a: "b" }]);
+    headers.a = "changed";
+    if (ids.push(id) === 50) await messages.close();
+  }
+  assert.equal(ids.length, 50);
+  assert.equal(`${(await next(await client.subscribe("t", { after: ids[49] }))).payload}`, "50");
+});
+
 withHosts("a handler that yields fails its job", 1, async ({ queues }) => {
   await queues.create("q");
   await queues.enqueue("q", "");

@@ -362,6 +362,14 @@ func (r request) setHeaders(headers Headers) {
 	}
 }
 
+func (r request) setMessages(ids []string) {
+	if len(ids) == 1 {
+		r["message"] = ids[0]
+	} else if len(ids) > 1 {
+		r["messages"] = ids
+	}
+}
+
 // setRecipients also makes a sealed request an operation of its own, which no daemon can take for a
 // plain one.
 func (r request) setRecipients(words []string, sealed bool) error {

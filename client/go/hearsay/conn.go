@@ -46,6 +46,11 @@ type frame struct {
 	peer     peer
 	line     []byte
 	payload  []byte
+
+	// These three are for the event "messages".
+	entries  json.RawMessage
+	sizes    []int
+	payloads [][]byte
 }
 
 // peer is the host that a short line names by a number.
@@ -73,6 +78,10 @@ func (f *frame) target(key []byte) any {
 		return &f.Size
 	case "peer":
 		return &f.number
+	case "messages":
+		return &f.entries
+	case "sizes":
+		return &f.sizes
 	}
 	return nil
 }
@@ -269,12 +278,33 @@ func (c *conn) readFrame() (*frame, error) {
 		return nil, ErrDisconnected
 	}
 	f := &frame{line: line}
-	if err := readMembers(line, f.target); err != nil || f.Size < 0 {
-		return nil, fmt.Errorf("hearsay: the socket does not speak the local API: %.80q", line)
+	if err := readMembers(line, f.target); err != nil {
+		return nil, errNotAPI(line)
 	}
-	f.payload = make([]byte, f.Size)
-	if _, err := io.ReadFull(c.reader, f.payload); err != nil {
-		return nil, ErrDisconnected
+	if f.payload, err = c.readPayload(f, f.Size); err != nil {
+		return nil, err
+	}
+	f.payloads = make([][]byte, len(f.sizes))
+	for i, size := range f.sizes {
+		if f.payloads[i], err = c.readPayload(f, size); err != nil {
+			return nil, err
+		}
 	}
 	return f, nil
+}
+
+// readPayload gives each its own memory, so that one which the program keeps pins no other.
+func (c *conn) readPayload(f *frame, size int) ([]byte, error) {
+	if size < 0 {
+		return nil, errNotAPI(f.line)
+	}
+	payload := make([]byte, size)
+	if _, err := io.ReadFull(c.reader, payload); err != nil {
+		return nil, ErrDisconnected
+	}
+	return payload, nil
+}
+
+func errNotAPI(line []byte) error {
+	return fmt.Errorf("hearsay: the socket does not speak the local API: %.80q", line)
 }

@@ -242,6 +242,27 @@ func TestConfirmationsOutlastTheWindowAndTheProgram(t *testing.T) {
 	equal(t, must(jobs.Next(ctx)).ID, last)
 }
 
+func TestMessagesOfOneLineAreApartAndEndWithTheirSubscription(t *testing.T) {
+	ctx, hosts := begin(t, 1)
+	client := hosts[0].Client()
+	for i := 0; i < 100; i++ {
+		equal(t, client.Post(ctx, "t", []byte{byte(i)}, &hearsay.PublishOptions{Headers: hearsay.Headers{"a": `"é"`, "b": "c"}}), nil)
+	}
+	equal(t, client.Flush(ctx), nil)
+	messages := must(client.Subscribe(ctx, []string{"t"}, &hearsay.SubscribeOptions{Since: time.Minute}))
+	var ids []string
+	for i := 0; i < 50; i++ {
+		message := must(messages.Next(ctx))
+		equal(t, []any{message.Payload, message.Headers}, []any{[]byte{byte(i)}, hearsay.Headers{"a": `"é"`, "b": "c"}})
+		message.Headers["b"], ids = "changed", append(ids, message.ID)
+	}
+	equal(t, messages.Close(), nil)
+	_, err := messages.Next(ctx)
+	equal(t, err, hearsay.ErrClosed)
+	rest := must(client.Subscribe(ctx, []string{"t"}, &hearsay.SubscribeOptions{After: ids[49]}))
+	equal(t, must(rest.Next(ctx)).Payload, []byte{50})
+}
+
 func TestOneReplyHasHeadersOrSaysWhyThereIsNone(t *testing.T) {
 	ctx, hosts := begin(t, 1)
 	client, options := hosts[0].Client(), &hearsay.AskOptions{Headers: hearsay.Headers{"X": "é"}, Retry: true}

@@ -16,14 +16,14 @@ type Job struct {
 	JobKey string
 
 	held   *heldJobs
-	key    requestID       // of its outcome
 	life   context.Context // once it has ended, no result counts
 	ctx    context.Context
 	cancel context.CancelFunc
 	// The mutex of held guards these.
-	outcome   request // its confirmation or release
-	isAway    bool    // the present connection has yet to resume it
-	isStarted bool    // its handler has been called
+	outcome   request   // its confirmation or release
+	isAway    bool      // the present connection has yet to resume it
+	isStarted bool      // its handler has been called
+	deadline  time.Time // by RunMax, once it has started
 }
 
 // JobHandler does a job. Nil confirms it. An error is logged and counts as a failed attempt, or with
@@ -44,7 +44,10 @@ func (j *Job) Release(delay time.Duration) {
 }
 
 // Confirm marks the job as done before its handler returns, whose result then no longer counts.
-func (j *Job) Confirm() { <-j.held.settle(j, request{"op": "confirm"}) }
+func (j *Job) Confirm() { <-j.held.settle(j, confirmation) }
+
+// isDone needs the mutex.
+func (j *Job) isDone() bool { return j.outcome["op"] == "confirm" }
 
 // fail ends a failed attempt. The daemon keeps 200 bytes of the cause.
 func (j *Job) fail(delay time.Duration, cause string, isFinal bool) {
@@ -53,18 +56,4 @@ func (j *Job) fail(delay time.Duration, cause string, isFinal bool) {
 	r.setSeconds("delay", delay)
 	setNonZero(r, "error", strings.ToValidUTF8(fmt.Sprintf("%.200s", cause), "?"))
 	<-j.held.settle(j, r)
-}
-
-// keep extends the job until ctx ends.
-func (j *Job) keep(ctx context.Context, timeout time.Duration) {
-	ticker := time.NewTicker(timeout/3 + time.Millisecond) // so that one extension may be late
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			j.Extend()
-		case <-ctx.Done():
-			return
-		}
-	}
 }

@@ -148,6 +148,11 @@ func isUTF8(value any) bool {
 // readMembers decodes each member of an object into what target returns for its key. It skips the
 // member if that is nil.
 func readMembers(line []byte, target func(key []byte) any) error {
+	return eachMember(line, func(key, value []byte) error { return readValue(value, target(key)) })
+}
+
+// eachMember gives keys without their quotes, and values as JSON.
+func eachMember(line []byte, take func(key, value []byte) error) error {
 	rest := bytes.TrimSpace(line)
 	if len(rest) < 2 || rest[0] != '{' || rest[len(rest)-1] != '}' {
 		return errNoObject
@@ -163,7 +168,21 @@ func readMembers(line []byte, target func(key []byte) any) error {
 		if value, rest = cutValue(rest[1:]); len(value) == 0 || len(rest) == 0 {
 			return errNoObject
 		}
-		if err := readValue(value, target(key[1:len(key)-1])); err != nil {
+		if err := take(key[1:len(key)-1], value); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachElement gives the elements of an array as JSON.
+func eachElement(array []byte, take func(value []byte) error) error {
+	for len(array) > 2 {
+		var value []byte
+		if value, array = cutValue(array[1:]); len(value) == 0 {
+			return errNoObject
+		}
+		if err := take(value); err != nil {
 			return err
 		}
 	}
@@ -173,7 +192,7 @@ func readMembers(line []byte, target func(key []byte) any) error {
 // isStructural marks the bytes at which cutValue has to look.
 var isStructural = [256]bool{'"': true, '{': true, '[': true, '}': true, ']': true, ',': true, ':': true}
 
-// cutValue cuts before the comma, colon or brace that follows the first value.
+// cutValue cuts before the comma, colon, brace or bracket that follows the first value.
 func cutValue(text []byte) (value, rest []byte) {
 	for at, depth := 0, 0; at < len(text); at++ {
 		switch c := text[at]; {
@@ -188,7 +207,7 @@ func cutValue(text []byte) (value, rest []byte) {
 			depth++
 		case depth > 0 && (c == '}' || c == ']'):
 			depth--
-		case depth == 0 && c != ']':
+		case depth == 0:
 			if value = text[:at]; at > 0 && (value[0] <= ' ' || value[at-1] <= ' ') { // the daemon writes no spaces
 				value = bytes.TrimSpace(value)
 			}
@@ -217,6 +236,27 @@ func readValue(value []byte, into any) (err error) {
 	case *float64:
 		if *into, err = strconv.ParseFloat(string(value), 64); err == nil {
 			return nil
+		}
+	case *bool:
+		if *into = string(value) == "true"; *into || string(value) == "false" {
+			return nil
+		}
+	case *time.Time:
+		return into.UnmarshalJSON(value)
+	case *[]int:
+		*into = make([]int, 0, bytes.Count(value, []byte(","))+1)
+		return eachElement(value, func(element []byte) error {
+			number, err := strconv.Atoi(string(element))
+			*into = append(*into, number)
+			return err
+		})
+	case *Headers:
+		if value[0] == '{' && bytes.IndexByte(value, '\\') < 0 {
+			*into = Headers{}
+			return eachMember(value, func(name, text []byte) error {
+				(*into)[string(name)] = string(bytes.Trim(text, `"`))
+				return nil
+			})
 		}
 	}
 	return json.Unmarshal(value, into)

@@ -15,13 +15,16 @@ type receipts struct {
 
 	mutex      sync.Mutex
 	given      map[string]*receipt
-	connection int              // counts them
-	underWay   int              // confirmations without a reply
+	connection int        // counts them
+	unsent     []*receipt // confirmations that wait for the reply to earlier ones
+	isSending  bool
+	underWay   int              // confirmations without a reply, with the unsent ones
 	idle       chan struct{}    // closed when underWay returns to 0
 	unsaved    map[string]error // failed confirmations since the last flush
 }
 
 type receipt struct {
+	id               string
 	connection       int // that has brought the message last
 	confirmed, saved bool
 }
@@ -50,12 +53,12 @@ func (r *receipts) isNew(id string) bool {
 	defer r.mutex.Unlock()
 	known := r.given[id]
 	if known == nil {
-		r.given[id] = &receipt{connection: r.connection}
+		r.given[id] = &receipt{id: id, connection: r.connection}
 		return true
 	}
 	known.connection = r.connection
 	if known.confirmed {
-		r.send(id, known)
+		r.send(known)
 	}
 	return false
 }
@@ -65,34 +68,83 @@ func (r *receipts) confirm(id string) {
 	defer r.mutex.Unlock()
 	if known := r.given[id]; known != nil && !known.confirmed {
 		known.confirmed = true
-		r.send(id, known)
+		r.send(known)
 	}
 }
 
-// send needs the mutex. It uses the control connection: on the subscription's own, the reply
-// would wait behind messages that the program has not taken.
-func (r *receipts) send(id string, known *receipt) {
+// send needs the mutex.
+func (r *receipts) send(known *receipt) {
 	if r.underWay++; r.underWay == 1 {
 		r.idle = make(chan struct{})
 	}
-	go func() {
-		keys := request{"message": id, "name": r.name, "alone": true}
-		err := r.client.Call(context.Background(), "confirm", keys, nil)
+	if r.unsent = append(r.unsent, known); !r.isSending {
+		r.isSending = true
+		go r.sendUnsent()
+	}
+}
+
+// sendUnsent has one request open at a time. So a lone confirmation leaves at once, and a loop fills
+// its requests.
+func (r *receipts) sendUnsent() {
+	for {
 		r.mutex.Lock()
-		defer r.mutex.Unlock()
-		known.saved = known.saved || err == nil
-		if known.saved && known.connection == r.connection {
-			delete(r.given, id)
+		some := r.unsent
+		if r.unsent = nil; len(some) > idsMax {
+			some, r.unsent = some[:idsMax], some[idsMax:]
 		}
-		if !known.saved {
-			r.unsaved[id] = err
+		r.isSending = len(some) > 0
+		r.mutex.Unlock()
+		if len(some) == 0 {
+			return
+		}
+		r.save(some...)
+	}
+}
+
+// save uses the control connection: on the subscription's own, the reply would wait behind messages
+// that the program has not taken. It names every message, since "all up to this one" could mean
+// others by the time that it arrives.
+func (r *receipts) save(some ...*receipt) {
+	keys := request{"name": r.name, "alone": true}
+	ids := make([]string, len(some))
+	for i, known := range some {
+		ids[i] = known.id
+	}
+	keys.setMessages(ids)
+	var reply struct{ Unknown []string }
+	err := r.client.Call(context.Background(), "confirm", keys, &reply)
+	if len(some) > 1 && codeOf(err) == "bad_request" { // a daemon of 0.6.0 takes no list
+		reply.Unknown = ids
+	}
+	isUnknown := map[string]bool{}
+	for _, id := range reply.Unknown {
+		isUnknown[id] = true
+	}
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	for _, known := range some {
+		if isUnknown[known.id] {
+			go r.save(known) // which gets a result of its own
 		} else {
-			delete(r.unsaved, id)
+			r.noteResult(known, err)
 		}
-		if r.underWay--; r.underWay == 0 {
-			close(r.idle)
-		}
-	}()
+	}
+}
+
+// noteResult needs the mutex.
+func (r *receipts) noteResult(known *receipt, err error) {
+	known.saved = known.saved || err == nil
+	if known.saved && known.connection == r.connection {
+		delete(r.given, known.id)
+	}
+	if !known.saved {
+		r.unsaved[known.id] = err
+	} else {
+		delete(r.unsaved, known.id)
+	}
+	if r.underWay--; r.underWay == 0 {
+		close(r.idle)
+	}
 }
 
 func (r *receipts) flush(ctx context.Context) error {

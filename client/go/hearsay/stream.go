@@ -130,6 +130,15 @@ func (s *stream) stop() {
 	<-s.done
 }
 
+// isClosed reports whether the program has ended the stream, and not a refusal.
+func (s *stream) isClosed() bool {
+	if s.ctx.Err() == nil {
+		return false
+	}
+	<-s.done
+	return s.err == ErrClosed
+}
+
 // leave sends a last request, and stops the stream once its connection has ended, or ctx has.
 func (s *stream) leave(ctx context.Context, r request) error {
 	defer s.stop()

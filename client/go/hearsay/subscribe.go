@@ -64,18 +64,28 @@ type Subscription struct {
 	stream   stream
 	topics   []string
 	options  SubscribeOptions
-	items    chan any // *Message or Gap
+	arrivals chan arrival
 	receipts *receipts
 	began    time.Time // of the first request; zero until it is made
 	uptime   float64   // of the host at that time, in seconds; 0 if it is unknown
 	accepted bool
 	lastID   string // of the last message; it stays empty with a name
+
+	reading chan struct{} // held by the caller of Next whose turn it is; guards unread
+	unread  []*Message    // of the last arrival
+}
+
+// arrival is a gap, or the messages of one line. To hand them over one by one would cost more than all else.
+type arrival struct {
+	messages []*Message
+	gap      *Gap
 }
 
 // Subscribe returns once the daemon has registered the patterns, in which * matches any run of
 // characters and ? matches one.
 func (c *Client) Subscribe(ctx context.Context, topics []string, options *SubscribeOptions) (*Subscription, error) {
-	s := &Subscription{topics: append([]string{}, topics...), options: orZero(options), items: make(chan any)}
+	s := &Subscription{topics: append([]string{}, topics...), options: orZero(options),
+		arrivals: make(chan arrival), reading: make(chan struct{}, 1)}
 	if s.options.Since != 0 && s.options.After != "" {
 		return nil, &Error{"bad_request", "Since and After do not go together"}
 	}
@@ -93,16 +103,30 @@ func (c *Client) Subscribe(ctx context.Context, topics []string, options *Subscr
 // Any other error is final.
 func (s *Subscription) Next(ctx context.Context) (*Message, error) {
 	for {
-		item, err := take(ctx, &s.stream, s.items)
-		if err != nil {
-			return nil, err
+		message, gap, err := s.take(ctx)
+		if gap == nil {
+			return message, err
 		}
-		gap, isGap := item.(Gap)
-		if !isGap {
-			return item.(*Message), nil
-		}
-		s.stream.client.reportGap(gap, s.options.OnGap, "messages of "+strings.Join(s.topics, ", "))
+		s.stream.client.reportGap(*gap, s.options.OnGap, "messages of "+strings.Join(s.topics, ", "))
 	}
+}
+
+func (s *Subscription) take(ctx context.Context) (*Message, *Gap, error) {
+	if err := acquire(ctx, s.reading); err != nil {
+		return nil, nil, err
+	}
+	defer func() { <-s.reading }()
+	if len(s.unread) == 0 {
+		next, err := take(ctx, &s.stream, s.arrivals)
+		if s.unread = next.messages; len(s.unread) == 0 {
+			return nil, next.gap, err
+		}
+	} else if s.stream.isClosed() {
+		return nil, nil, ErrClosed
+	}
+	message := s.unread[0]
+	s.unread[0], s.unread = nil, s.unread[1:]
+	return message, nil, nil
 }
 
 func (c *Client) reportGap(gap Gap, onGap func(Gap), what string) {
@@ -138,7 +162,7 @@ func (s *Subscription) Close() error {
 }
 
 func (s *Subscription) request() request {
-	r := request{"op": "subscribe", "topics": s.topics}
+	r := request{"op": "subscribe", "topics": s.topics, "runs": true}
 	if s.options.Ordered || s.options.Unordered {
 		r["ordered"] = s.options.Ordered
 	}
@@ -183,18 +207,21 @@ func (s *Subscription) handle(_ *conn, f *frame) error {
 		if err := f.decode(&gap); err != nil {
 			return err
 		}
-		return offer[any](&s.stream, s.items, gap)
-	case "message":
-		message := &Message{Payload: f.payload, receipts: s.receipts}
-		if err := f.decode(message); err != nil {
+		return offer(&s.stream, s.arrivals, arrival{gap: &gap})
+	case "messages":
+		messages := make([]*Message, 0, len(f.payloads))
+		err := f.eachMessage(func(message Message, _ int) {
+			if message.receipts = s.receipts; s.receipts == nil {
+				s.lastID = message.ID
+			} else if !s.receipts.isNew(message.ID) {
+				return
+			}
+			messages = append(messages, &message)
+		})
+		if err != nil || len(messages) == 0 {
 			return err
 		}
-		if s.receipts == nil {
-			s.lastID = message.ID
-		} else if !s.receipts.isNew(message.ID) {
-			return nil
-		}
-		return offer[any](&s.stream, s.items, message)
+		return offer(&s.stream, s.arrivals, arrival{messages: messages})
 	}
 	return nil
 }

@@ -20,7 +20,7 @@ const (
 // Forever is a CutOffWait that never ends by itself.
 const Forever time.Duration = math.MaxInt64
 
-// requestID says what a reply on a worker's connection answers. The outcome of a job has a number.
+// requestID says what a reply on a worker's connection answers. Outcomes of jobs have a number.
 type requestID string
 
 const (
@@ -135,7 +135,7 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 	}
 	w.topics = append([]string{}, topics...)
 	w.leaving, w.leave = context.WithCancel(context.Background())
-	w.held, w.arrived = newHeldJobs(), make(chan *Job, w.limit)
+	w.held, w.arrived = newHeldJobs(*o), make(chan *Job, w.limit)
 	w.stream = stream{client: c, handle: w.handle, onLoss: w.noteLoss, request: func() request {
 		w.held.mutex.Lock()
 		defer w.held.mutex.Unlock()
@@ -154,7 +154,7 @@ func (c *Client) work(ctx context.Context, w *Worker, topics []string) (*Worker,
 // no more than can run.
 func (w *Worker) request() request {
 	w.told = w.limit
-	r := request{"op": "subscribe", w.kind: w.name, "limit": w.limit}
+	r := request{"op": "subscribe", w.kind: w.name, "limit": w.limit, "runs": true}
 	if len(w.topics) > 0 || w.kind == "group" {
 		r["topics"] = w.topics
 	}
@@ -241,23 +241,8 @@ func (w *Worker) handle(on *conn, f *frame) error {
 	switch f.Event {
 	case "":
 		return w.noteReply(on, f)
-	case "message":
-		job := &Job{Message: Message{Payload: f.payload}, life: w.stream.ctx}
-		if err := f.decode(job); err != nil {
-			return err
-		}
-		if w.kind == "queue" {
-			job.JobKey = job.Headers["hearsay-job-key"]
-		}
-		if w.options.RunMax == 0 { // only in a group; what its handler starts may go on using the context
-			job.life, job.ctx, job.cancel = on.ctx, on.ctx, func() {}
-		} else {
-			job.ctx, job.cancel = context.WithCancel(w.stream.ctx)
-		}
-		w.held.mutex.Lock()
-		w.held.add(job)
-		w.held.mutex.Unlock()
-		return offer(&w.stream, w.arrived, job)
+	case "messages":
+		return w.takeJobs(on, f)
 	case "job_recalled", "job_cancelled":
 		var event struct{ ID string }
 		if err := f.decode(&event); err != nil {
@@ -291,6 +276,30 @@ func (w *Worker) handle(on *conn, f *frame) error {
 	return nil
 }
 
+// takeJobs holds all jobs of the line before it waits for room for any.
+func (w *Worker) takeJobs(on *conn, f *frame) error {
+	jobs := make([]*Job, 0, len(f.payloads))
+	w.held.mutex.Lock()
+	err := f.eachMessage(func(message Message, attempt int) {
+		job := &Job{Message: message, Attempt: attempt, life: w.stream.ctx}
+		if w.kind == "queue" {
+			job.JobKey = job.Headers["hearsay-job-key"]
+		}
+		if w.options.RunMax == 0 { // only in a group; what its handler starts may go on using the context
+			job.life, job.ctx, job.cancel = on.ctx, on.ctx, func() {}
+		} else {
+			job.ctx, job.cancel = context.WithCancel(w.stream.ctx)
+		}
+		w.held.add(job)
+		jobs = append(jobs, job)
+	})
+	w.held.mutex.Unlock()
+	for i := 0; i < len(jobs) && err == nil; i++ {
+		err = offer(&w.stream, w.arrived, jobs[i])
+	}
+	return err
+}
+
 func (w *Worker) noteReply(on *conn, f *frame) error {
 	var reply struct {
 		ID      requestID
@@ -303,7 +312,7 @@ func (w *Worker) noteReply(on *conn, f *frame) error {
 	w.held.mutex.Lock()
 	defer w.held.mutex.Unlock()
 	defer w.endIfDrained()
-	if job := w.held.jobs[reply.ID]; job != nil && w.held.noteAnswer(job, f.Error) {
+	if w.held.noteAnswer(reply.ID, f.Error) {
 		return nil
 	}
 	if f.Error != nil {
@@ -415,14 +424,13 @@ func (w *Worker) run(job *Job) {
 	defer job.cancel()
 	ctx := job.ctx
 	if w.options.RunMax > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, w.options.RunMax)
-		defer cancel()
-		go job.keep(ctx, w.options.Timeout)
+		limited := &lazyContext{parent: ctx, deadline: job.deadline}
+		defer limited.cancel()
+		ctx = limited
 	}
 	err := w.handler(ctx, job)
 	if err == nil {
-		job.Confirm()
+		w.held.settle(job, confirmation)
 		return
 	}
 	if ctx.Err() == context.DeadlineExceeded {

@@ -22,6 +22,7 @@ SOCKET = "/run/hearsay/hearsay.sock"
 On a host without that service, the socket of this user's `hearsayd --user` is taken."""
 
 _READ_SIZE = 256 << 10
+_CUT_AHEAD = 256          # items, then no further batch is cut: to take the first of a long list moves all others
 _RETRY_PAUSE = 0.2        # seconds between two looks whether the daemon is back
 _PROBE_TIMEOUT = 5.0      # seconds, for a daemon to say whether it holds messages back
 # Seconds for which an idle connection waits for the next call. To connect after a longer pause costs under 1% of it.
@@ -293,6 +294,8 @@ class _Connection:
             if line.get("id") != _IGNORED_ID:
                 items += self._items(line, payloads)
             at = next_at
+            if len(sizes) > 1 and len(items) >= _CUT_AHEAD:
+                break
         self._needed = 0  # whatever happens between here and the end of the next line
         self._came[first:] = [*items, data[at:]]
         self._needed = needed

@@ -12,7 +12,7 @@ from ._connection import _RETRY_PAUSE
 from ._errors import PermanentFailure, _log
 from ._feed import _AsyncListener, _Listener
 from ._protocol import _words
-from ._records import Message, _message_of
+from ._records import Message, _message_fields
 from ._threads import _Pool
 from ._times import Duration, _Default, _seconds
 from ._worker import _Claim, _Worker
@@ -75,8 +75,11 @@ class _Runner(_Worker):
     """What Jobs and AsyncJobs share."""
 
     def _job_of(self, line: dict[str, Any], payload: bytes) -> Job:
-        return Job(**vars(_message_of(line, payload)), group=self._request.get("group", ""),
-                   queue=self._request.get("queue", ""), attempt=line["attempt"], _claim=_Claim(self, line["id"]))
+        job = object.__new__(Job)
+        job.__dict__.update(_message_fields(line), payload=payload, group=self._request.get("group", ""),
+                            queue=self._request.get("queue", ""), attempt=line["attempt"],
+                            _claim=_Claim(self, line["id"]))
+        return job
 
     @contextlib.contextmanager
     def _attempt(self, job: Job, retry_delay: float) -> Iterator[None]:

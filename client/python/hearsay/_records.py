@@ -4,6 +4,7 @@ from __future__ import annotations
 import base64
 import dataclasses
 import datetime
+from collections.abc import Iterator
 from typing import Any
 
 from ._status import StatusCode, _take_code
@@ -134,18 +135,28 @@ def _value_of(line: dict[str, Any]) -> Value:
                  line.get("superseded", False))
 
 
-def _message_of(line: dict[str, Any], payload: bytes) -> Message:
-    return Message(line["id"], line["topic"], payload, line["publisher"], line["name"],
-                   line["label"], _time_of(line["created"]), line["lifetime"], line["epoch"],
-                   line["seq"], line["hops"], line["repeat"], tuple(line.get("to", ())),
-                   line.get("sealed", False), line.get("user", ""), line.get("headers", {}))
+def _message_fields(entry: dict[str, Any]) -> dict[str, Any]:
+    """All fields of a Message but its payload. They go into its __dict__, since the __init__ of a frozen class takes
+    longer than all else for a message."""
+    return {"id": entry["id"], "topic": entry["topic"], "publisher": entry["publisher"], "name": entry["name"],
+            "label": entry["label"], "created": _time_of(entry["created"]), "lifetime": entry["lifetime"],
+            "epoch": entry["epoch"], "seq": entry["seq"], "hops": entry["hops"], "repeat": entry["repeat"],
+            "to": tuple(entry.get("to", ())), "sealed": entry.get("sealed", False), "user": entry.get("user", ""),
+            "headers": entry.get("headers", {})}
 
 
-def _subscribed_message_of(line: dict[str, Any], payload: bytes) -> Message:
-    message = _message_of(line, payload)
-    if line.get("out_of_order"):
-        object.__setattr__(message, "out_of_order", True)
-    return message
+def _messages_of(entries: list[dict[str, Any]], payloads: Iterator[bytes]) -> Iterator[Message]:
+    """An entry stands for messages in a row that differ only in their payloads and in the indexes of their ids."""
+    for entry in entries:
+        shared = _message_fields(entry)
+        if entry.get("out_of_order"):
+            shared["out_of_order"] = True
+        uid, first = entry["id"].split("/")
+        for index, payload in zip(range(int(first), int(first) + entry.get("count", 1)), payloads):
+            fields = (message := object.__new__(Message)).__dict__
+            fields.update(shared)
+            fields["id"], fields["payload"], fields["headers"] = f"{uid}/{index}", payload, shared["headers"].copy()
+            yield message
 
 
 def _event_of(line: dict[str, Any]) -> Event:

@@ -7,7 +7,7 @@ from typing import Any
 
 from ._feed import _as_coroutine_function, _AsyncListener, _Listener, _Missing
 from ._protocol import ANSWER_TIMEOUT, _topic
-from ._records import Event, Message, _event_of, _subscribed_message_of
+from ._records import Event, Message, _event_of, _messages_of
 from ._times import Duration, _patience, _seconds
 
 _KEEP_NAMED = 604800      # seconds; the daemon keeps no place longer
@@ -162,7 +162,7 @@ def events_async(path: str | None = None, timeout: Duration = ANSWER_TIMEOUT,
 def _subscribe_request(topics: Iterable[str], since: str | Duration | None,
                        ordered: bool | None, name: str | None) -> dict[str, Any]:
     wanted = [topics] if isinstance(topics, str) else [_topic(topic) for topic in topics]
-    request: dict[str, Any] = {"op": "subscribe", "topics": wanted, "batch": True}
+    request: dict[str, Any] = {"op": "subscribe", "topics": wanted, "runs": True}
     if since is not None:
         request["since"] = since.strip() if isinstance(since, str) else _seconds(since)
     if ordered is not None:
@@ -175,10 +175,8 @@ def _subscribe_request(topics: Iterable[str], since: str | Duration | None,
 
 def _messages_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     kind = line.get("event")
-    if kind == "message":
-        return [_subscribed_message_of(line, payloads[0])]
-    if kind == "messages":
-        return list(map(_subscribed_message_of, line["messages"], payloads))
+    if kind in ("messages", "message"):
+        return list(_messages_of(line.get("messages", [line]), iter(payloads)))
     if kind == "lagged":
         return [_Missing(lagged=line["messages"])]
     if kind == "gap":
