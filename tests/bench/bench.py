@@ -59,6 +59,7 @@ import small_machine  # noqa: E402
 import socket_io  # noqa: E402
 import soak  # noqa: E402
 import stalls  # noqa: E402
+import sweep  # noqa: E402
 import values  # noqa: E402
 from support.lab import Lab, Skip, end_on_signals, run as run_command
 from support.waiting import WaitTimeout
@@ -74,10 +75,10 @@ BENCHMARKS = {"flood_quiet": flood_quiet, "handler_start": handler_start, "idle"
               "relay_ceiling": relay_ceiling, "page": page, "soak": soak, "at_once": at_once,
               "day": day, "slow_links": slow_links, "churn": churn,
               "scale_out": scale_out, "rolling": rolling, "kept": kept, "follow": follow, "share": share, "small_machine": small_machine,
-              "socket_io": socket_io, "celery": celery_tasks, "calls": calls, "queues": queues}
+              "socket_io": socket_io, "celery": celery_tasks, "calls": calls, "queues": queues, "sweep": sweep}
 # Only when named: they take minutes, and what else runs here spoils them.
 LONG = {"backlog", "groups", "scale_out", "churn", "headline", "cliffs", "slow_links", "day", "small_machine", "share", "run_all", "soak", "failover", "due_runs", "at_once", "rolling",
-        "socket_io", "celery", "calls", "queues"}
+        "socket_io", "celery", "calls", "queues", "sweep"}
 WITHOUT_NETWORK = {"small_machine", "join_closed", "micro", "relay_ceiling", "page", "socket_io"}
 # Where no namespace can be made:
 ON_LOOPBACK = {"flood_quiet", "handler_start", "ask", "values", "idle", "detection", "flood_burst", "flood_overload"}

@@ -104,7 +104,7 @@ class Hearsay:
     def __init__(self, lab, namespace, nodes, places=None, **sections):
         self.lab = lab
         self.nodes = nodes
-        places = places or on_loopback(namespace, nodes)
+        self.places = places = places or on_loopback(namespace, nodes)
         for number, (place, address, _) in enumerate(places):
             lab.add_host(f"n{number}", place, listen={"addresses": [address], **self.listen},
                          discovery={"beacon": False, "seeds": [places[0][1]] if number else []},

@@ -5,7 +5,7 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 
 result=0
-for module in client/go tests/libraries/drivers/go tests/bench/calls/go examples/orders; do
+for module in client/go tests/libraries/drivers/go tests/bench/calls/go tests/bench/sweep/go examples/orders; do
     (cd "$module" && GOCACHE=$OLDPWD/build/go-cache GOPROXY=off go vet ./...) || result=1
     if gofmt -d "$module" | grep .; then result=1; fi
 done
@@ -20,7 +20,7 @@ GO111MODULE=off GOPATH=$gopath:/usr/share/gocode GOCACHE=$PWD/build/go-cache \
 if gofmt -d examples/prices tests/libraries/grpc | grep .; then result=1; fi
 
 # NODE_PATH: only Debian's build of Node.js looks there by itself.
-NODE_PATH=/usr/share/nodejs eslint --format unix client/node tests/libraries tests/bench/calls examples addons/web/page || result=1
+NODE_PATH=/usr/share/nodejs eslint --format unix client/node tests/libraries tests/bench/calls tests/bench/sweep examples addons/web/page || result=1
 
 # Debian's nodejs has Node's types. Other builds have npm instead; TypeScript 4.8 reads this version.
 types=/usr/share/nodejs/@types

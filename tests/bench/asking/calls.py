@@ -139,13 +139,13 @@ def start_systems(stack: contextlib.ExitStack, namespace: str) -> list[System]:
     return systems
 
 
-def build_go(folder: pathlib.Path, tree: pathlib.Path | None) -> pathlib.Path:
+def build_go(folder: pathlib.Path, tree: pathlib.Path | None, drivers: pathlib.Path = DRIVERS) -> pathlib.Path:
     """Without modules, as Debian packages NATS's client for."""
     if not (folder / "driver").exists():
         paths = go_path(folder, tree or ROOT)
         paths["GOPATH"] += f":{NATS_GO}"
         subprocess.run(["go", "build", "-o", folder / "driver", "driver.go", "hearsay.go" if tree else "nats.go"],
-                       cwd=DRIVERS / "go", check=True, env={**os.environ, **paths})
+                       cwd=drivers / "go", check=True, env={**os.environ, **paths})
     return folder / "driver"
 
 

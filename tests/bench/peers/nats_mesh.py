@@ -44,7 +44,8 @@ class NatsMesh:
             config.write_text(
                 f'listen: "{for_clients}:4222"\nserver_name: "n{number}"\nmax_payload: {PAYLOAD_MAX}\n'
                 f'cluster {{ name: "bench", listen: "{ip}:6222", advertise: "{ip}:6222"\n'
-                f'    no_advertise: true, routes: [{routes}]\n{self.route_security()} }}\n')
+                f'    no_advertise: true, routes: [{routes}]\n{self.route_security()} }}\n'
+                + self.more_settings(number))
             with open(self.lab.folder / f"nats{number}.log", "wb") as log:
                 self.processes.append(subprocess.Popen(
                     prefix + [self.program, "--config", str(config)], stdin=subprocess.DEVNULL,
@@ -54,6 +55,9 @@ class NatsMesh:
             self.wait_for(number, deadline)
 
     def route_security(self):
+        return ""
+
+    def more_settings(self, _number):
         return ""
 
     def wait_for(self, number, deadline):
