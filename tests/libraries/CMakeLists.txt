@@ -12,7 +12,7 @@ foreach(LANGUAGE c python asyncio node)
   hearsay_script(libraries_routed_${LANGUAGE}_long "libraries;long" scenarios_test.py ${LANGUAGE} --routed)
 endforeach()
 foreach(NAME native forwarded python_client_calls python_jobs python_leases python_posts python_requests python_faults names
-    python_threads lost_posts example runbook socket_io grpc)
+    python_threads lost_posts counts c_posts example runbook socket_io grpc)
   hearsay_script(libraries_${NAME} "libraries;later" ${NAME}_test.py)
 endforeach()
 # For clang-tidy, which reads examples/prices/server.cc. The test generates its own copy.

@@ -73,7 +73,6 @@ import re
 import select
 import signal
 import socket
-import socketserver
 import sys
 import threading
 import time
@@ -83,6 +82,7 @@ from support import machine
 from support.api import Api
 from support.drivers import Program, build_driver
 from support.harness import HEARSAYD
+from support.proxy import CountingDaemon, Proxy
 from support.python_client import hearsay
 from support.routes import await_route, routed_count
 from support.waiting import PATIENCE, SLACK, eventually
@@ -122,32 +122,6 @@ class Peer(Api):
             self.send(text.encode(), op="reply", question=question["question"])
 
 
-class Proxy(socketserver.ThreadingUnixStreamServer):
-    """Stands before a host's daemon. A subclass can change what passes."""
-    daemon_threads = True
-    request_queue_size = 128
-
-    def __init__(self, host):
-        self.target, self.path = host.path, host.path + ".proxy"
-        super().__init__(self.path, None)
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def finish_request(self, program, _):
-        with socket.socket(socket.AF_UNIX) as daemon, contextlib.suppress(OSError):
-            daemon.connect(self.target)
-            while ready := select.select([program, daemon], [], [])[0]:
-                if not (data := ready[0].recv(1 << 16)):
-                    break
-                data = self.request(data) if ready[0] is program else self.reply(data)
-                (daemon if ready[0] is program else program).sendall(data)
-
-    def request(self, data):
-        return data
-
-    def reply(self, data):
-        return data
-
-
 class IgnorantDaemon(Proxy):
     """It refuses some operations and keys as unknown."""
 
@@ -184,24 +158,6 @@ class UnreadingDaemon(Proxy):
             return super().finish_request(program, address)
         self.closings -= 1
         select.select([program], [], [], PATIENCE)
-
-
-class CountingDaemon(Proxy):
-    """It changes nothing, and keeps what passes."""
-    requests = replies = b""
-    accepted = 0
-
-    def finish_request(self, program, address):
-        self.accepted += 1
-        super().finish_request(program, address)
-
-    def request(self, data):
-        self.requests += data
-        return data
-
-    def reply(self, data):
-        self.replies += data
-        return data
 
 
 class BootingDaemon(LaterDaemon):
@@ -842,7 +798,7 @@ class Posts(Hosts):
                 self.assertEqual(len(numbers), count)
                 self.assertTrue(numbers == list(range(count)))
 
-    @unittest.skipIf(LANGUAGE == "c", "it writes each message at once")
+    @unittest.skipIf(LANGUAGE == "c", "it writes each message at once, unless it is told of more: see counts_test.py")
     def test_messages_share_requests(self):
         counting = self.proxy(CountingDaemon)
         program = self.obeying(counting, "publish u 0")
