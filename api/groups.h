@@ -105,6 +105,7 @@ struct GroupRecord {
     std::uint64_t workers = 0;
     Texts topics;  // as many of its patterns as fit
     Entries<Texts> except = {};  // by pattern, what none of the workers that gave it may read
+    bool takes_star = false;     // it can be in a view whose members talk only to the coordinator
 
     static void fields(auto& field, auto& self) {
         field.required("epoch", self.epoch);
@@ -113,6 +114,7 @@ struct GroupRecord {
         field.required("workers", self.workers);
         field.required("topics", self.topics);
         field.sparse("except", self.except);
+        field.sparse("star", self.takes_star);
     }
 };
 

@@ -77,6 +77,7 @@ struct QueueValue {
     std::uint64_t left = 0;
     std::uint64_t workers = 0;
     std::uint64_t recallable = 0;  // the workers that have asked for recalls
+    bool takes_star = false;       // see GroupRecord
 
     static void fields(auto& field, auto& self) {
         field.required("queue", self.queue);
@@ -84,6 +85,7 @@ struct QueueValue {
         field.sparse("left", self.left);
         field.sparse("workers", self.workers);
         field.sparse("recalls", self.recallable);
+        field.sparse("star", self.takes_star);
     }
 };
 

@@ -28,6 +28,7 @@ void Messaging::remove(const Program& program) {
 }
 
 void Messaging::serve() {
+    dispatch_.pauses.begin_turn(now_());
     questions_.serve();
     dispatch_.workers.begin_serving();
     groups_.serve();
@@ -37,7 +38,8 @@ void Messaging::serve() {
 
 std::optional<Instant> Messaging::next_deadline() const {
     return earliest(earliest(questions_.next_deadline(), feed_.backlogs().next_deadline()),
-                    earliest(groups_.next_deadline(), queues_.next_deadline()));
+                    earliest(earliest(groups_.next_deadline(), queues_.next_deadline()),
+                             dispatch_.pauses.next_deadline()));
 }
 
 void Messaging::end_turn() {

@@ -19,8 +19,8 @@ public:
     static constexpr Duration kSilenceMax = std::chrono::seconds(15);
     // A job that is younger needs no check: it has just come from another host, or is this host's.
     static constexpr Duration kNewFor = std::chrono::milliseconds(100);
-    // So many other members prove a half in a view of up to six. Each echo goes to all members, so
-    // asking half of a large view would cost too much.
+    // So many other members prove a half in a view of up to six. Asking half of a large view
+    // would cost too much.
     static constexpr std::size_t kNeededMax = 2;
 
     struct Verdict {

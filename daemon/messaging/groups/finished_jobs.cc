@@ -31,13 +31,17 @@ bool FinishedJobs::contains(const JobId& job) const {
     return found != batches_.end() && found->second.indexes.contains(job.index);
 }
 
+JobStatus FinishedJobs::status_of(const crypto::Uid& batch) const {
+    return is_durable_ && batches_.at(batch).are_all_confirmed ? JobStatus::confirmed
+                                                               : JobStatus::finished;
+}
+
 void FinishedJobs::append_to(JobRanges& ranges, bool is_all, WallTime now) const {
     for (const auto& [uid, batch] : batches_) {
         if (!is_all && !batch.has_own && batch.news_ms + kRecentMs < now.ms) continue;
         // Or hosts that join one after another would pass it on for ever.
         if (batch.ends_ms + kMarginMs <= batch.heard_ms) continue;
-        const JobStatus status =
-            is_durable_ && batch.are_all_confirmed ? JobStatus::confirmed : JobStatus::finished;
+        const JobStatus status = status_of(uid);
         for (const NumberRanges::Range& range : batch.indexes.all())
             ranges.push_back({{uid, static_cast<std::uint32_t>(range.first)},
                               static_cast<std::uint32_t>(range.last - range.first + 1),

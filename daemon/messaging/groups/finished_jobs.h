@@ -24,6 +24,8 @@ public:
     // Returns how many of them are new. `is_own`: a worker of this host has finished them.
     std::uint64_t add(const JobRange& jobs, bool is_own, WallTime now);
     bool contains(const JobId& job) const;
+    // What other hosts are told of the finished jobs of this batch: see append_to().
+    JobStatus status_of(const crypto::Uid& batch) const;
     // Unless `is_all`, only the batches that another host may not know as well as this one: those
     // that it has worked on, and those of which it has just heard. A durable queue calls them
     // confirmed if that is certain, since only a confirmed job keeps its id taken.

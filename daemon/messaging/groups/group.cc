@@ -1,6 +1,7 @@
 #include "daemon/messaging/groups/group.h"
 
 #include <algorithm>
+#include <bit>
 #include <utility>
 
 namespace hearsay::host {
@@ -37,7 +38,13 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     for (const JobRange& jobs : update->jobs) {
         // An old farewell names jobs as open whose outcome nobody remembers any more.
         if (is_old && jobs.ends_ms <= now.wall.ms && !jobs.state.is_finished()) continue;
+        const std::uint64_t before = jobs_.revision();
         jobs_.merge_from(update->sender, sent, jobs, now);
+        // An open job is passed on even if it is no news, as its sender may have missed its end.
+        const bool is_asked_to = update->hub != 0 && update->hub == view_.self();
+        if (jobs.state.is_finished() ? (is_asked_to || view_.is_hub()) && jobs_.revision() != before
+                                     : is_asked_to)
+            pass_on(jobs, now);
         may_have_orphans_ |= jobs.state.holder != 0 && !view_.contains(jobs.state.holder);
     }
     for (const ToldLease& told : update->leases) {
@@ -52,12 +59,13 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     }
     if (std::ranges::count(update->echo_from, view_.self()) > 0 && view_.contains(update->sender))
         next_.answers.push_back({update->sender, update->serial});
-    if (std::ranges::count(update->asked, view_.self()) > 0) is_snapshot_due_ = true;
-    for (const GroupUpdate::Answer& answer : update->answers) {
-        if (answer.member != view_.self()) continue;
-        unanswered_since_.reset();
-        if (answer.serial == claim_serial_) handle_answer(now);
+    if (std::ranges::count(update->asked, view_.self()) > 0) {
+        is_snapshot_due_ = true;
+        // The coordinator drops the claims of a member that it has missed.
+        if (is_claim_standing_) claim_at_ = {};
     }
+    for (const GroupUpdate::Answer& answer : update->answers)
+        if (answer.member == view_.self()) handle_answer(answer.serial, now);
     // A claim may arrive before the value of its host, and then waits for that.
     if (!update->claims.empty() &&
         pending_.size() < view_.members().size() + GroupView::kUnlistedMax &&
@@ -88,6 +96,7 @@ void Group::serve(Now now, bool awaits_farewells) {
         if (view_.may_grant()) answer_claims(UINT64_MAX, now);
         if (view_.may_grant()) wake_at(limits_.next_grant(now.monotonic));
         tell(now);
+        wake_at(digest_.due());
         wake_at(workers_.next_deadline(now.monotonic));
         if (is_informed) wake_at(jobs_.next_deadline(now));
     }
@@ -98,19 +107,21 @@ void Group::wake_at(std::optional<Instant> at) {
     if (at && (!deadline_ || *at < *deadline_)) deadline_ = at;
 }
 
+void Group::note_pause(Now resumed_at) {
+    if (std::exchange(resumed_at_, resumed_at.monotonic) == resumed_at.monotonic ||
+        view_.members().size() <= 1)
+        return;
+    view_.note_loss(nullptr);
+    was_paused_ = has_stale_grants_ = true;
+    doubt_until_ = resumed_at.wall;
+    unanswered_since_.reset();
+}
+
 bool Group::follow_view(Now now) {
-    const Duration unserved = now.monotonic - std::exchange(served_at_, now.monotonic);
-    const bool was_paused = view_.members().size() > 1 && unserved > kPausedAfter;
-    if (was_paused) {
-        view_.note_loss(nullptr);
-        has_stale_grants_ = true;
-        doubt_until_ = now.wall;
-        unanswered_since_.reset();
-    }
+    const bool was_paused = std::exchange(was_paused_, false);
     if (unanswered_since_ && now.monotonic - *unanswered_since_ > kSilenceMax)
         view_.exclude(view_.coordinator());
     const GroupView::Change change = view_.refresh(now.monotonic);
-    if (view_.members().size() > 1) wake_at(now.monotonic + kTick);
     // The second is a failure from before this host's time that no other host has seen either.
     if (change.has_failure || (view_.may_grant() && view_.newest_failed_stamp() > doubt_until_.ms))
         doubt_until_ = now.wall;
@@ -126,12 +137,15 @@ bool Group::follow_view(Now now) {
     contact_ = {};
     is_marker_due_ = may_have_orphans_ = true;
     limits_.forget_turns();
-    std::erase_if(pending_, [&](const auto& entry) { return !view_.contains(entry.first); });
+    std::erase_if(pending_, [&](const auto& entry) {
+        return !view_.contains(entry.first) ||
+               (entry.second.is_standing && view_.coordinator() != view_.self());
+    });
     claim_serial_ = 0;
     claim_at_ = {};
     unanswered_since_.reset();
     if (last_stop_ && view_.contains(view_.self())) resume_after_restart(now);
-    return was_paused || change.has_new_hosts;
+    return was_paused || change.may_have_missed;
 }
 
 void Group::resume_after_restart(Now now) {
@@ -199,6 +213,7 @@ void Group::cancel(const std::vector<JobId>& ids, bool stops, Now now) {
                 {id, 1, now.wall.ms + ParkedJobs::kKeptMs, {.status = JobStatus::finished}});
     for (const JobRange& jobs : cancelled) {
         jobs_.merge_and_tell(jobs, now);
+        is_for_all_ = true;
         if (!stops) continue;
         workers_.stop(jobs);
         next_.stopped.push_back(jobs);
@@ -233,17 +248,40 @@ void Group::answer_claims(std::uint64_t last_turn, Now now) {
             turns.emplace_back(turn, member);
     std::ranges::sort(turns);
     for (const auto& [turn, member] : turns) {
-        const PendingClaims& pending = pending_.at(member);
-        if (const Instant until = pending.since + kClaimHeldMax;
-            now.monotonic < until && room_to_grant(now) == 0) {
-            wake_at(until);
-            continue;
-        }
-        if (awaits_contact(pending.claims, now)) continue;
-        next_.answers.push_back({member, pending.serial});
+        PendingClaims& pending = pending_.at(member);
+        if (pending.is_standing && now.monotonic >= pending.since + kClaimStandsMax)
+            pending.claims.clear();
+        if (lets_stand(member, pending, now) || awaits_contact(pending.claims, now)) continue;
         grant_claims(pending.claims, member, now);
+        answer(member, pending.serial, pending.claims, now);
         pending_.erase(member);
     }
+}
+
+// Returns whether the claims have to wait for room.
+bool Group::lets_stand(MemberId member, PendingClaims& pending, Now now) {
+    if (room_to_grant(now) > 0 || std::ranges::none_of(pending.claims, &JobClaim::wanted))
+        return false;
+    if (now.monotonic >= pending.since + kClaimStandsAfter &&
+        !std::exchange(pending.is_standing, true))
+        answer(member, pending.serial | GroupUpdate::Answer::kStands, {}, now);
+    wake_at(pending.since + (pending.is_standing ? kClaimStandsMax : kClaimStandsAfter));
+    return true;
+}
+
+// A spoke gets an update of its own, with its grants and with what others have taken.
+void Group::answer(MemberId member, std::uint64_t serial, const std::vector<JobClaim>& claims,
+                   Now now) {
+    if (!view_.is_star()) return next_.answers.push_back({member, serial});
+    GroupUpdate update;
+    update.answers.push_back({member, serial});
+    for (const JobClaim& claim : claims)
+        for (const JobRange& range : claim.candidates)
+            for (std::uint32_t i = 0; i < range.count; ++i)
+                if (const auto job = jobs_.range_of(range.at(i), range.ends_ms);
+                    job && (job->state.is_finished() || job->state > range.state))
+                    append_jobs(update.jobs, *job);
+    queue_update({view_.host_of(member)}, std::move(update), now);
 }
 
 std::uint64_t Group::room_to_grant(Now now) const {
@@ -260,7 +298,7 @@ void Group::grant_claims(const std::vector<JobClaim>& claims, MemberId member, N
         const JobClaim& claim = claims[static_cast<std::size_t>((first + i) % claims.size())];
         const std::uint32_t granted =
             grant(claim, std::min<std::uint64_t>(claim.wanted, room - count), member, now);
-        if (granted == 0 && member != view_.self()) retell(claim);
+        if (granted == 0 && member != view_.self() && !view_.is_star()) retell(claim);
         count += granted;
     }
     limits_.note_grants(member, count, now.monotonic);
@@ -269,12 +307,8 @@ void Group::grant_claims(const std::vector<JobClaim>& claims, MemberId member, N
 void Group::retell(const JobClaim& claim) {
     for (std::size_t i = 0; i < std::min(claim.candidates.size(), kRetoldMax); ++i) {
         const JobRange& first = claim.candidates[i];
-        const Job* const job = jobs_.find(first.first);
-        if (job != nullptr)
-            jobs_.untold.push_back(job->range());
-        else if (jobs_.is_finished(first.first))
-            jobs_.untold.push_back(
-                {first.first, 1, first.ends_ms, {.status = JobStatus::finished}});
+        if (const auto job = jobs_.range_of(first.first, first.ends_ms))
+            jobs_.untold.push_back(*job);
     }
 }
 
@@ -326,13 +360,24 @@ void Group::claim_jobs(Now now) {
         if (!jobs_.granted.empty()) wake_at(now.monotonic);
         return workers_.hand_out(doubt_until_, now);
     }
+    if (is_claim_standing_ && count_demand(now.monotonic) != demand_) claim_at_ = {};
     if (now.monotonic >= claim_at_ && jobs_.granted.empty()) {
         next_.claims = make_claims(spare_, now);
+        demand_ = count_demand(now.monotonic);
+        // A claim for nothing withdraws the one that stands, whose grant would use up the rate.
+        if (std::exchange(is_claim_standing_, false) && next_.claims.empty())
+            next_.claims.emplace_back();
         if (next_.claims.empty()) return unanswered_since_.reset();
         claim_at_ = now.monotonic + kClaimAgainAfter;
         unanswered_since_ = unanswered_since_.value_or(now.monotonic);
     }
     if (claim_at_ > now.monotonic) wake_at(claim_at_);
+}
+
+std::uint64_t Group::count_demand(Instant now) const {
+    std::uint64_t jobs = 0;
+    for (const auto& [key, queue] : jobs_.queues()) jobs += workers_.demand(key, now).jobs;
+    return jobs;
 }
 
 bool Group::awaits_contact(const std::vector<JobClaim>& claims, Now now) {
@@ -361,13 +406,27 @@ Instant Group::claimable_at(const Job& job, bool is_preferred, Now now) const {
                            now.monotonic - std::chrono::milliseconds(age_ms)))
         return job.changed_at + kValueLagMax;
     if (job.failed_by != 0 && view_.other_workers() > 0) return job.changed_at + kRetryHeadStart;
-    return job.changed_at + (is_preferred ? Duration{} : kHeadStart);
+    if (is_preferred) return job.changed_at;
+    // All hosts of a group have each job, so in a star their number doubles with each head start.
+    // The holders of a queue see to that themselves.
+    const std::uint64_t rounds =
+        view_.is_star() && !jobs_.is_durable() ? std::bit_width(view_.distance_to(job.id) | 1) : 1;
+    return job.changed_at + kHeadStart * static_cast<Duration::rep>(rounds);
 }
 
-// A worker that fails all its jobs holds few of them.
+// A worker that fails all its jobs holds few of them. In the star of a queue, a holder has chosen
+// this host for the job.
 bool Group::is_least_busy_for(const Job& job) const {
     return (view_.other_workers() == 0 || workers_.has_healthy()) &&
-           view_.is_least_busy_for(job.id, [&](MemberId member) { return jobs_.held_by(member); });
+           ((view_.is_star() && jobs_.is_durable()) ||
+            view_.is_least_busy_for(job.id,
+                                    [&](MemberId member) { return jobs_.held_by(member); }));
+}
+
+// A holder offers a job when the last one of its key has ended, of which a spoke hears only later.
+bool Group::is_key_busy(const Job& job, Now now) {
+    return (!view_.is_spoke() || now.monotonic >= job.changed_at + kRetryHeadStart) &&
+           jobs_.is_key_busy(job);
 }
 
 // One for each queue whose workers have room, with the oldest jobs that this host may take now.
@@ -387,7 +446,7 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
                 break;
             using enum Workers::Fit;
             const Workers::Fit fit = workers_.fit_of(key, *job, now.monotonic);
-            if (!jobs_.is_alive(*job, now) || fit == no || jobs_.is_key_busy(*job)) continue;
+            if (!jobs_.is_alive(*job, now) || fit == no || is_key_busy(*job, now)) continue;
             if (fit == alone_when_idle) {
                 if (!workers_.reserve(key, *job, now)) continue;
                 wake_at(now.monotonic);
@@ -418,7 +477,18 @@ std::vector<JobClaim> Group::make_claims(std::uint64_t spare, Now now) {
 
 // Other hosts take the oldest jobs while a claim is on its way, the more the longer that takes. So
 // the number of spare candidates doubles when a claim falls short, and shrinks slowly otherwise.
-void Group::handle_answer(Now now) {
+void Group::handle_answer(std::uint64_t serial, Now now) {
+    unanswered_since_.reset();
+    if ((serial & GroupUpdate::Answer::kStands) != 0) {
+        is_claim_standing_ = true;
+        if (serial != (claim_serial_ | GroupUpdate::Answer::kStands)) return;
+        claim_at_ = now.monotonic + kClaimRenewedAfter;
+        // Every other member may have its turn first.
+        spare_ =
+            std::max(spare_, std::min<std::uint64_t>(view_.members().size(), kLimitedSpareMax));
+    }
+    if (serial != claim_serial_) return;
+    is_claim_standing_ = false;
     const bool fell_short = jobs_.granted.size() < claimed_;
     const std::uint64_t spare_max = limits_.has_limit() ? kLimitedSpareMax : kSpareMax;
     spare_ = fell_short ? std::min(2 * spare_ + claimed_, spare_max) : spare_ - spare_ / 16;
@@ -428,50 +498,110 @@ void Group::handle_answer(Now now) {
 
 // ---- telling the others -------------------------------------------------------------------------
 
-void Group::tell(Now now) {
-    if (is_snapshot_due_) {
-        jobs_.finished().append_to(jobs_.untold, view_.is_spokesman(), now.wall);
+// Every host of a group has each job, and soon claims one that seems to wait. In a queue only a
+// job that has come back is awaited.
+void Group::pass_on(const JobRange& jobs, Now now) {
+    const Duration for_queue = jobs.state.is_due_at_once() ? kHeadStart : kDigestAfter;
+    digest_.add(jobs, now.monotonic + (jobs_.is_durable() ? for_queue : kTellAfter));
+}
+
+// In a star every marker is a snapshot, since its recipients have not had all earlier updates.
+// There the spokes of a queue need no finished jobs but those that their markers call open.
+void Group::add_marker(Now now) {
+    // It goes first, since a snapshot does not say which finished jobs have failed.
+    if (view_.is_hub()) digest_.move_to(jobs_.untold, jobs_);
+    if (is_snapshot_due_ || view_.is_star()) {
+        if (!view_.is_hub() || !jobs_.is_durable())
+            jobs_.finished().append_to(jobs_.untold, view_.is_spokesman() || view_.is_hub(),
+                                       now.wall);
         next_.stopped = workers_.recent_stops(now.wall);
         if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode(now.monotonic);
         base_ = serial_ + 1;
     }
-    if (is_marker_due_ || is_snapshot_due_) {
-        for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
-        for (const auto& [id, job] : jobs_.open())
-            if (job.lease) jobs_.untold_leases.insert(id);
-        next_.marker = {view_.id(), base_};
-        next_.asked = view_.take_asked();
-    }
+    for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
+    for (const auto& [id, job] : jobs_.open())
+        if (job.lease) jobs_.untold_leases.insert(id);
+    next_.marker = {view_.id(), base_};
     is_marker_due_ = is_snapshot_due_ = false;
+}
+
+void Group::tell(Now now) {
+    const bool has_news = !jobs_.untold.empty();
+    // A holder that has been away needs all finished jobs, which the hub's marker lacks.
+    if (view_.is_hub() && jobs_.is_durable() && std::exchange(is_snapshot_due_, false)) {
+        GroupUpdate update;
+        jobs_.finished().append_to(update.jobs, true, now.wall);
+        if (!update.jobs.empty()) queue_update(view_.other_holders(), std::move(update), now);
+        is_marker_due_ = true;
+    }
+    if ((is_marker_due_ || is_snapshot_due_) && (!view_.is_hub() || view_.is_agreed()))
+        add_marker(now);
+    next_.asked = view_.take_asked();
+    is_for_all_ |= digest_.due().value_or(Instant::max()) <= now.monotonic;
     if ((!jobs_.untold.empty() || !jobs_.untold_leases.empty()) && !tell_at_)
         tell_at_ = now.monotonic + kTellAfter;
     // Idle workers of a keyed queue may wait for a job that holders offer only after this news.
     const auto is_empty = [](const auto& queue) { return queue.second.ready.empty(); };
     if (tell_at_ && jobs_.is_keyed && std::ranges::all_of(jobs_.queues(), is_empty))
         tell_at_ = now.monotonic;
-    const bool is_awaited = next_.marker || !next_.claims.empty() || !next_.answers.empty() ||
-                            !next_.echo_from.empty() || !next_.stopped.empty();
+    const bool is_awaited = is_for_all_ || next_.marker || !next_.asked.empty() ||
+                            !next_.claims.empty() || !next_.answers.empty() ||
+                            !next_.echo_from.empty();
     if (view_.members().size() == 1) {
-        jobs_.untold.clear();
-        jobs_.untold_leases.clear();
-        jobs_.untold_failures.clear();
-        next_ = {};
-        tell_at_.reset();
+        digest_ = {};
+        take_news(now);
     } else if (is_awaited || (tell_at_ && *tell_at_ <= now.monotonic)) {
-        queue_update(view_.other_hosts(), now);
+        const bool has_claims = !next_.claims.empty();
+        is_for_all_ |=
+            !view_.is_star() || (view_.is_hub() && (next_.marker || !jobs_.is_durable()));
+        is_for_all_ ? tell_all(now) : tell_few(has_news, now);
+        if (has_claims) claim_serial_ = serial_;
     }
     send_unsent();
     wake_at(tell_at_);
     if (!unsent_.empty()) wake_at(now.monotonic + kSendAgainAfter);
 }
 
+GroupUpdate Group::take_news(Now now) {
+    GroupUpdate update = std::exchange(next_, {});
+    update.jobs = std::exchange(jobs_.untold, {});
+    update.failures = std::exchange(jobs_.untold_failures, {});
+    update.leases = jobs_.take_untold_leases(now.monotonic);
+    tell_at_.reset();
+    is_for_all_ = false;
+    return update;
+}
+
+void Group::tell_all(Now now) {
+    digest_.move_to(jobs_.untold, jobs_);
+    GroupUpdate update = take_news(now);
+    if (view_.is_spoke() && update.marker) update.hub = view_.coordinator();
+    queue_update(view_.other_hosts(), std::move(update), now);
+}
+
+// In a star. `has_news`: some states are no mere part of a snapshot, so the holders need them.
+void Group::tell_few(bool has_news, Now now) {
+    GroupUpdate update = take_news(now);
+    std::set<crypto::NodeId> to;
+    if (has_news || !update.leases.empty())
+        for (const crypto::NodeId& holder : view_.other_holders()) to.insert(holder);
+    if (view_.is_hub()) {
+        for (const JobRange& jobs : update.jobs) pass_on(jobs, now);
+        for (const MemberId member : update.asked) to.insert(view_.host_of(member));
+        for (const MemberId member : update.echo_from) to.insert(view_.host_of(member));
+    } else {
+        update.hub = view_.coordinator();
+        to.insert(view_.host_of(update.hub));
+    }
+    queue_update({to.begin(), to.end()}, std::move(update), now);
+}
+
 // If the jobs need several updates, all else is in the last of them.
-void Group::queue_update(const std::vector<crypto::NodeId>& to, Now now) {
-    const JobRanges jobs = std::exchange(jobs_.untold, {});
-    const JobFailures failures = std::exchange(jobs_.untold_failures, {});
-    const std::vector<ToldLease> leases = jobs_.take_untold_leases(now.monotonic);
-    const JobRanges stopped = std::exchange(next_.stopped, {});
-    const bool has_claims = !next_.claims.empty();
+void Group::queue_update(const std::vector<crypto::NodeId>& to, GroupUpdate whole, Now now) {
+    const JobRanges jobs = std::exchange(whole.jobs, {});
+    const JobFailures failures = std::exchange(whole.failures, {});
+    const std::vector<ToldLease> leases = std::exchange(whole.leases, {});
+    const JobRanges stopped = std::exchange(whole.stopped, {});
     const auto part_of = [](const auto& all, std::size_t from) {
         const auto at = [&](std::size_t index) {
             return all.begin() + static_cast<std::ptrdiff_t>(std::min(index, all.size()));
@@ -480,13 +610,21 @@ void Group::queue_update(const std::vector<crypto::NodeId>& to, Now now) {
     };
     const std::size_t count =
         std::max({jobs.size(), failures.size(), leases.size(), stopped.size(), std::size_t{1}});
+    // One letter for many hosts is flooded. A group's jobs are too, but the hub of a queue spares
+    // the rest of the network all that is short enough to be sent to each member.
+    const bool is_sent_singly =
+        view_.is_star() && !has_left_ &&
+        (to.size() < GroupView::kMeshMax ||
+         (view_.is_hub() && jobs_.is_durable() && count <= kRangesPerUpdate));
     for (std::size_t from = 0; from < count; from += kRangesPerUpdate) {
         const bool is_last = from + kRangesPerUpdate >= count;
-        GroupUpdate update = is_last ? std::exchange(next_, {}) : GroupUpdate{};
+        GroupUpdate update = is_last ? whole : GroupUpdate{};
+        update.hub = whole.hub;
         update.sender = view_.self();
         update.is_farewell = has_left_;
         update.answers_echoes = true;
-        update.has_only_suspects = !workers_.has_healthy();
+        update.has_only_suspects =
+            !workers_.has_healthy() && !(view_.is_hub() && view_.has_healthy_workers());
         update.serial = ++serial_;
         update.doubt_ms = doubt_until_.ms;
         update.jobs = part_of(jobs, from);
@@ -497,10 +635,12 @@ void Group::queue_update(const std::vector<crypto::NodeId>& to, Now now) {
         if (const auto since = limits_.since_last_grant(now.monotonic);
             since && (view_.may_grant() || update.marker || has_left_))
             update.granted_ago_ms = static_cast<std::uint32_t>(whole_ms(*since));
-        unsent_.push_back({to, encode_update(update)});
+        const Bytes bytes = encode_update(update);
+        if (is_sent_singly)
+            for (const crypto::NodeId& host : to) unsent_.push_back({{host}, bytes});
+        else
+            unsent_.push_back({to, bytes});
     }
-    if (has_claims) claim_serial_ = serial_;
-    tell_at_.reset();
 }
 
 void Group::send_unsent() {
@@ -508,7 +648,7 @@ void Group::send_unsent() {
         unsent_.pop_front();
     if (unsent_.size() <= kUnsentMax) return;
     unsent_.clear();
-    is_snapshot_due_ = true;
+    send_snapshot();
 }
 
 // The farewell is for everybody, so that hosts which join later find it in their stores. If no
@@ -523,12 +663,16 @@ void Group::leave(Now now) {
         if (job.message.is_overdue) job.ends_ms = std::min(job.ends_ms, job.message.created_ms);
     stop_ = last_stop_.value_or(view_.members().size() <= 1 ? Stop::alone : Stop::among_others);
     if (view_.self() == 0 || (jobs_.is_durable() && view_.other_hosts().empty())) return;
-    if (view_.other_workers() == 0 && !jobs_.is_durable()) {
-        jobs_.finished().append_to(jobs_.untold, true, now.wall);
+    // In a star, the hub may have gone before it has passed on the last updates of this host.
+    const bool is_last = view_.other_workers() == 0 && !jobs_.is_durable();
+    digest_.move_to(jobs_.untold, jobs_);
+    if (is_last || view_.is_star()) {
+        jobs_.finished().append_to(jobs_.untold, is_last, now.wall);
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
     }
     if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode(now.monotonic);
-    queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(), now);
+    queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(),
+                 take_news(now), now);
     send_unsent();
 }
 

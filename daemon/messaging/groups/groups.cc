@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "api/names.h"
+#include "base/deadline.h"
 #include "config/text/glob.h"
 #include "daemon/messaging/hosts/draining.h"
 
@@ -181,7 +182,7 @@ void QueueGroups::handle_event(const gossip::Event& event) {
             local.note_decision();
         local.member().handle_event(event, now());
     }
-    are_rosters_stale_ = is_changed_ = true;
+    (event.kind == value_changed ? has_new_values_ : are_rosters_stale_) = is_changed_ = true;
 }
 
 void QueueGroups::handle_reload() {
@@ -242,6 +243,8 @@ bool QueueGroups::has_work() const {
 void QueueGroups::follow_rosters() {
     const Rosters rosters = read_rosters(node_);
     const Others others = farewells_due_ ? Others::awaited : others_of(node_, rosters);
+    rosters_rest_until_ = now().monotonic + rosters.pause;
+    has_new_values_ = false;
     with_successor_.clear();
     for (auto& [name, group] : groups_) {
         group.follow(rosters, others, now());
@@ -276,8 +279,10 @@ void QueueGroups::serve() {
         farewells_due_.reset();
         are_rosters_stale_ = true;
     }
+    are_rosters_stale_ |= has_new_values_ && now().monotonic >= rosters_rest_until_;
     if (std::exchange(are_rosters_stale_, false) && !has_left_) follow_rosters();
     for (auto& [name, group] : groups_) {
+        dispatch_.pauses.inform(group.group());
         group.group().workers().set_paused(dispatch_.is_draining && has_successor(name));
         tell_gap(group, {});
         if (const Instant until = catching_up_until(); now().monotonic < until)
@@ -298,6 +303,8 @@ void QueueGroups::serve() {
 std::optional<Instant> QueueGroups::next_deadline() const {
     std::optional<Instant> next;
     if (!groups_.empty()) next = farewells_due_;
+    if (!groups_.empty() && has_new_values_ && !has_left_)
+        next = earliest(rosters_rest_until_, next);
     for (const auto& [name, group] : groups_)
         if (const auto due = group.next_deadline()) next = next ? std::min(*next, *due) : *due;
     return next;

@@ -2,6 +2,7 @@
 
 #include "daemon/messaging/durable/feed.h"
 #include "daemon/messaging/groups/local_group.h"
+#include "daemon/messaging/groups/pause_watch.h"
 #include "daemon/messaging/groups/worker_connections.h"
 
 namespace hearsay::host {
@@ -16,6 +17,7 @@ struct Dispatch {
 
     JobBudget budget;
     WorkerConnections workers;
+    PauseWatch pauses;
     bool is_draining = false;  // so workers get no new jobs
 };
 
@@ -122,6 +124,8 @@ private:
     Instant save_from_{};
     Instant synced_at_ = now().monotonic;  // when the sync state last changed
     std::optional<Instant> farewells_due_;
+    Instant rosters_rest_until_{};  // see Rosters::pause
+    bool has_new_values_ = false;   // they wait for that time
     bool was_syncing_ = false;
     bool has_saved_ = false;
     bool are_rosters_stale_ = true;

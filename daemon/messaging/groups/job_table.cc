@@ -31,6 +31,12 @@ Job* JobTable::find(const JobId& id) {
     return found == open_.end() ? nullptr : &found->second;
 }
 
+std::optional<JobRange> JobTable::range_of(const JobId& id, std::uint64_t ends_ms) const {
+    if (const auto found = open_.find(id); found != open_.end()) return found->second.range();
+    if (!finished_.contains(id)) return std::nullopt;
+    return JobRange{id, 1, ends_ms, {.status = finished_.status_of(id.uid)}};
+}
+
 Job* JobTable::find_or_make(const JobId& id, std::uint64_t ends_ms) {
     if (Job* const known = find(id)) return known;
     if (finished_.contains(id) || open_.size() >= kOpenMax) return nullptr;
@@ -397,6 +403,7 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
         set_parked_until(job, now.monotonic + std::chrono::milliseconds(left_ms));
     }
     if (!job.parked_until && !job.is_leased && !is_taken_back) job.lease.reset();
+    if (was_held && state.is_due_at_once()) ++returns_;
     if (was_held && state.is_set_aside()) {
         failed.push_back({job.id, job.message.topic});
         ++counts_.failed;

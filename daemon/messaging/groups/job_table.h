@@ -193,6 +193,8 @@ public:
     Job* find_or_make(const JobId& id, std::uint64_t ends_ms);
     Job* find(const JobId& id);
     bool is_finished(const JobId& id) const { return finished_.contains(id); }
+    // What another host would be told of the job, if anything. `ends_ms` is for a finished one.
+    std::optional<JobRange> range_of(const JobId& id, std::uint64_t ends_ms) const;
 
     // Returns whether the job may still be started. If it outlives its end, that is put off, so
     // that other hosts believe its claim.
@@ -237,6 +239,8 @@ public:
     // When a worker of any host has last confirmed a job.
     Instant confirmed_at() const { return confirmed_at_; }
     const Counts& counts() const { return counts_; }
+    // Rises when a job that was held waits again, without a delay.
+    std::uint64_t returns() const { return returns_; }
     // Rises with every change that is worth saving.
     std::uint64_t revision() const { return revision_; }
 
@@ -305,6 +309,7 @@ private:
     Instant forget_at_{};
     Counts counts_;
     std::uint64_t revision_ = 0;
+    std::uint64_t returns_ = 0;
 };
 
 }  // namespace hearsay::host

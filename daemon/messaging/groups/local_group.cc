@@ -70,6 +70,7 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
 std::optional<Refusal> LocalGroup::announce(Now now) {
     api::GroupRecord record{member_.epoch(),          member_.left(), announced_began_.ms,
                             group_.workers().count(), patterns_,      hidden_.entries()};
+    record.takes_star = true;
     std::string text = api::to_json(record);
     for (; value_.key().size() + text.size() > gossip::Value::kSizeMax; text = api::to_json(record))
         record.except.empty() ? record.topics.pop_back() : record.except.pop_back();

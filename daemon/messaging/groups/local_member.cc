@@ -117,6 +117,13 @@ bool LocalMember::send(const std::vector<crypto::NodeId>& to, ByteView update) {
         for (std::size_t i = 1; i < to.size() && i <= gossip::Letter::kMoreHostsMax; ++i)
             letter.more_hosts.push_back(gossip::first_bytes_of(to[i]));
         std::ranges::sort(letter.more_hosts);
+        // A letter with patience waits for its direct links, where another would be flooded. That
+        // is also worth it for the markers of a mesh in a large network, which go to new hosts.
+        const GroupView& view = group_.view();
+        if (view.is_star() ? to.size() == 1
+                           : !has_left_ && !view.is_agreed() &&
+                                 node_.snapshot().members.size() > GroupView::kMeshMax)
+            letter.patience_ms = static_cast<std::uint32_t>(whole_ms(kUpdateLifetime));
         options.recipients = to;
     } else if (is_stopping_ && node_.snapshot().links.empty()) {
         return true;  // there is nobody to keep it

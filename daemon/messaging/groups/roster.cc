@@ -44,6 +44,12 @@ const gossip::MemberSnapshot* Rosters::member(const crypto::NodeId& host) const 
 
 namespace {
 
+// About fifty times as long as it takes to read a value. So many values need no pause at all.
+constexpr Duration kPausePerValue = std::chrono::microseconds(200);
+constexpr Duration::rep kValuesWithoutPause = 128;
+// Well below GroupView::kAgreeMax, within which all members have to see a change.
+constexpr Duration kRosterPauseMax = std::chrono::seconds(1);
+
 template <typename Says>
 GroupMember member_of(const gossip::Value& value, const gossip::MemberSnapshot& host,
                       const Says& says) {
@@ -52,7 +58,8 @@ GroupMember member_of(const gossip::Value& value, const gossip::MemberSnapshot& 
             .stamp = value.since_ms,
             .workers = std::min<std::uint64_t>(says.workers, UINT16_MAX),
             .is_leaf = host.is_leaf && !host.is_auto_leaf,
-            .is_alive = !host.is_gone() && says.epoch >= host.epoch};
+            .is_alive = !host.is_gone() && says.epoch >= host.epoch,
+            .takes_star = says.takes_star};
 }
 
 void add_value(Rosters& rosters, const GroupName& name, const gossip::Value& value,
@@ -84,10 +91,12 @@ Rosters read_rosters(const NodePort& node) {
     static_assert(api::kGroupPrefix.size() == api::kQueuePrefix.size());
     // A value that was set before its host lost a role still stands, so the ACLs are needed too.
     Rosters rosters{{}, {}, {}, {}, node.snapshot(), node.keeping()};
+    Duration::rep count = 0;
     // A host's values come in the order of their keys, so its state follows its record.
     for (const gossip::Value* const value : node.values()) {
         if (value->key == api::kRetiredKey) rosters.retired.insert(value->host);
         if (!api::is_dispatch_topic(value->key)) continue;
+        if (++count > kValuesWithoutPause) rosters.pause += kPausePerValue;
         GroupName name{value->key.substr(api::kGroupPrefix.size()),
                        value->key.starts_with(api::kQueuePrefix)};
         const bool is_state = name.name.ends_with(api::kStateSuffix);
@@ -105,6 +114,7 @@ Rosters read_rosters(const NodePort& node) {
         else if (!host->is_gone() && all.contains(name.name))
             all.at(name.name).states[host->id] = value->text;
     }
+    rosters.pause = std::min(rosters.pause, kRosterPauseMax);
     for (auto& [name, roster] : rosters.by_queue)
         for (const gossip::MemberSnapshot& host : rosters.snapshot.members)
             if (host.is_gone() &&

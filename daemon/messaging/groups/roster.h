@@ -42,6 +42,9 @@ struct Rosters {
     std::set<std::string> abandoned;
     gossip::Snapshot snapshot;
     gossip::KeepingSnapshot keeping;
+    // For so long further changes of values are collected. Reading all values after each change
+    // would take time in the square of their number when many workers start.
+    Duration pause{};
 
     // An empty one if no value names it.
     const Roster& of(const GroupName& name) const;

@@ -8,6 +8,7 @@ namespace hearsay::host {
 namespace {
 
 constexpr std::uint8_t kFormat = 1;
+constexpr std::uint8_t kFormatWithHub = 2;
 // The flags of an update.
 constexpr std::uint8_t kIsFarewell = 1;
 constexpr std::uint8_t kHasMarker = 2;
@@ -210,7 +211,7 @@ bool read_jobs(ByteReader& reader, JobRanges& ranges) {
 Bytes encode_update(const GroupUpdate& update) {
     Bytes bytes;
     ByteWriter writer(bytes);
-    writer.u8(kFormat);
+    writer.u8(update.hub != 0 ? kFormatWithHub : kFormat);
     writer.u8(static_cast<std::uint8_t>((update.is_farewell ? kIsFarewell : 0) |
                                         (update.marker ? kHasMarker : 0) |
                                         (update.answers_echoes ? kAnswersEchoes : 0) |
@@ -218,6 +219,7 @@ Bytes encode_update(const GroupUpdate& update) {
     writer.u64(update.sender);
     writer.u64(update.serial);
     writer.u64(update.doubt_ms);
+    if (update.hub != 0) writer.u64(update.hub);
     if (update.marker) {
         writer.u64(update.marker->view);
         writer.u64(update.marker->base);
@@ -261,7 +263,8 @@ Bytes encode_update(const GroupUpdate& update) {
 // Bytes after the end are for later versions, and are ignored.
 std::optional<GroupUpdate> decode_update(ByteView bytes) {
     ByteReader reader(bytes);
-    if (reader.u8() != kFormat) return std::nullopt;
+    const std::uint8_t format = reader.u8();
+    if (format != kFormat && format != kFormatWithHub) return std::nullopt;
     GroupUpdate update;
     const std::uint8_t flags = reader.u8();
     update.is_farewell = (flags & kIsFarewell) != 0;
@@ -270,6 +273,7 @@ std::optional<GroupUpdate> decode_update(ByteView bytes) {
     update.sender = reader.u64();
     update.serial = reader.u64();
     update.doubt_ms = reader.u64();
+    if (format == kFormatWithHub) update.hub = reader.u64();
     if ((flags & kHasMarker) != 0) update.marker = {reader.u64(), reader.u64()};
     for (unsigned left = reader.u16(); left > 0 && reader.ok(); --left)
         update.asked.push_back(reader.u64());

@@ -50,6 +50,7 @@ struct JobState {
     // Unlike JobStatus::failed this is not final: a later version or a success replaces it.
     bool is_set_aside() const { return status == JobStatus::waiting && due_ms == kNever; }
     bool is_untaken() const { return status == JobStatus::waiting && due_ms != kNever; }
+    bool is_due_at_once() const { return status == JobStatus::waiting && due_ms == 0; }
     // A worker is believed to have it, and may resume it until it is due.
     bool is_parked() const { return was_parked && is_untaken() && due_ms != 0; }
     // Both have the same version.
@@ -152,6 +153,9 @@ struct GroupUpdate {
     };
     // The claims in that update of that member have been decided.
     struct Answer {
+        // Added to `serial`: the claims are not decided, and wait until a limit leaves room.
+        static constexpr std::uint64_t kStands = std::uint64_t{1} << 63;
+
         MemberId member = 0;
         std::uint64_t serial = 0;
         bool operator==(const Answer&) const = default;
@@ -178,6 +182,8 @@ struct GroupUpdate {
     // An update may also end here.
     Bytes cut{};                                    // a GroupCut, in a snapshot or a farewell
     std::optional<std::uint32_t> granted_ago_ms{};  // see GrantLimits::since_last_grant()
+
+    MemberId hub = 0;  // of a star: this member is to pass `jobs` on to all others
 
     bool operator==(const GroupUpdate&) const = default;
 };

@@ -4,6 +4,7 @@
 #include <tuple>
 #include <utility>
 
+#include "base/deadline.h"
 #include "crypto/hash.h"
 #include "daemon/gossip/types/letter.h"
 
@@ -32,6 +33,7 @@ std::uint64_t id_of_view(const std::vector<GroupMember>& members) {
 
 void GroupView::set_members(MemberId self, const std::vector<GroupMember>& members, Instant now) {
     self_ = self;
+    changes_at_ = now;
     for (auto& [id, peer] : peers_) {
         if (peer.is_listed && peer.member.is_alive && id != self)
             peer.lingers_until = now + kLinger;
@@ -50,7 +52,7 @@ void GroupView::set_members(MemberId self, const std::vector<GroupMember>& membe
 void GroupView::note_update(const GroupUpdate& update, Instant now) {
     Peer& peer = peers_[update.sender];
     peer.heard_at = now;
-    peer.is_excluded = false;
+    if (std::exchange(peer.is_excluded, false)) changes_at_ = now;
     peer.has_said_farewell |= update.is_farewell;
     peer.answers_echoes = update.answers_echoes;
     if (peer.serials.all().empty() || update.serial > peer.serials.all().back().last)
@@ -69,54 +71,86 @@ void GroupView::note_update(const GroupUpdate& update, Instant now) {
     if (!oldest->second.is_listed && !contains(oldest->first)) peers_.erase(oldest);
 }
 
-void GroupView::exclude(MemberId member) { peers_.at(member).is_excluded = true; }
+void GroupView::exclude(MemberId member) {
+    peers_.at(member).is_excluded = true;
+    changes_at_ = Instant{};
+}
 
 void GroupView::note_loss(const crypto::NodeId* host) {
     for (const GroupMember& member : members_) {
-        if (member.id == self_ || (host != nullptr && member.host != *host)) continue;
+        if (!awaits(member.id) || (host != nullptr && member.host != *host)) continue;
         peers_.at(member.id).marker.reset();
         asked_.insert(member.id);
         has_loss_ = true;
     }
 }
 
-GroupView::Change GroupView::refresh(Instant now) {
-    deadline_.reset();
+// In the order of the view.
+std::vector<GroupMember> GroupView::living_members(Instant now) {
+    changes_at_.reset();
     std::vector<GroupMember> members;
     for (const auto& [id, peer] : peers_) {
         const bool is_alive = peer.is_listed && peer.member.is_alive;
         if (peer.is_excluded || (!is_alive && now >= peer.lingers_until)) continue;
-        if (!is_alive) deadline_ = std::min(deadline_.value_or(Instant::max()), peer.lingers_until);
+        if (!is_alive) changes_at_ = earliest(peer.lingers_until, changes_at_);
         members.push_back(peer.member);
         members.back().is_alive = true;
     }
     std::ranges::sort(members, {}, rank_of);
-    Change change = members == members_ ? Change{} : adopt(std::move(members));
+    return members;
+}
+
+GroupView::Change GroupView::refresh(Instant now) {
+    Change change;
+    if (changes_at_ && *changes_at_ <= now)
+        if (auto members = living_members(now); members != members_)
+            change = adopt(std::move(members));
+    change.may_have_missed |= has_loss_ && is_star_;
     change.has_changed |= std::exchange(has_loss_, false);
     if (change.has_changed) agree_until_ = now + kAgreeMax;
+    if (!agree_until_) return change;
     const bool is_agreed =
         std::ranges::all_of(members_, [&](const auto& one) { return agrees(one); });
-    if (agree_until_ && (is_agreed || now >= *agree_until_)) {
+    if (is_agreed || now >= *agree_until_) {
         agree_until_.reset();
         change.has_failure |= !is_agreed;
         agreed_members_ = members_;
     }
-    if (agree_until_) deadline_ = std::min(deadline_.value_or(Instant::max()), *agree_until_);
     return change;
+}
+
+std::optional<Instant> GroupView::next_deadline() const {
+    return earliest(changes_at_, agree_until_);
 }
 
 GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
     Change change{.has_changed = true};
     const std::vector<GroupMember> before = std::exchange(members_, std::move(members));
     id_ = id_of_view(members_);
+    is_star_ =
+        members_.size() > kMeshMax && std::ranges::all_of(members_, &GroupMember::takes_star);
+    std::set<MemberId> stayed;
+    for (const GroupMember& member : members_)
+        if (std::exchange(peers_.at(member.id).is_in_view, true)) stayed.insert(member.id);
+    for (const GroupMember& member : before)
+        peers_.at(member.id).is_in_view = stayed.contains(member.id);
+    // A hub that has failed, or has been apart, may have taken a digest with it.
+    const auto note_new_host = [&](const GroupMember& member, bool is_missed_hub) {
+        change.has_new_hosts = true;
+        change.may_have_missed |=
+            !is_star_ || is_missed_hub || member.id == self_ || is_holder(member);
+    };
     is_spokesman_ = std::ranges::none_of(agreed_members_, [&](const GroupMember& member) {
         return member.id < self_ && contains(member.id);
     });
+    // Of what the last hub has done lately, only the holders are sure to have heard.
+    is_spokesman_ |= is_star_ && !before.empty() && before.front().id != coordinator() &&
+                     contains(self_) && is_holder(peers_.at(self_).member);
     for (const GroupMember& member : before) {
         if (contains(member.id)) continue;
         Peer& peer = peers_.at(member.id);
         peer.marker.reset();
-        change.has_new_hosts = true;
+        note_new_host(member, member.id == before.front().id && !peer.has_said_farewell);
         change.has_failure |= !peer.has_said_farewell;
         if (!peer.has_said_farewell) change.failed.push_back(member.host);
     }
@@ -127,16 +161,24 @@ GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
             own_shares_ = member.workers;
         }
         shares_ += member.workers;
-        if (std::ranges::count(before, member.id, &GroupMember::id) > 0) continue;
-        change.has_new_hosts = true;
+        if (stayed.contains(member.id)) continue;
+        note_new_host(member, member.id == coordinator() && has_been_in_view(member.id));
         // One that was only paused or cut off may not have noticed that it was missed.
         if (std::exchange(peers_.at(member.id).has_been_in_view, true)) asked_.insert(member.id);
     }
     return change;
 }
 
+bool GroupView::is_holder(const GroupMember& member) const {
+    return std::ranges::count(holders_, member.host) > 0;
+}
+
+bool GroupView::awaits(MemberId member) const {
+    return member != self_ && (!is_spoke() || member == coordinator());
+}
+
 bool GroupView::agrees(const GroupMember& member) const {
-    if (member.id == self_) return true;
+    if (!awaits(member.id)) return true;
     const Peer& peer = peers_.at(member.id);
     return peer.marker && peer.marker->view == id_ &&
            std::ranges::any_of(peer.serials.all(), [&](const NumberRanges::Range& range) {
@@ -145,7 +187,8 @@ bool GroupView::agrees(const GroupMember& member) const {
 }
 
 bool GroupView::contains(MemberId member) const {
-    return std::ranges::find(members_, member, &GroupMember::id) != members_.end();
+    const auto found = peers_.find(member);
+    return found != peers_.end() && found->second.is_in_view;
 }
 
 bool GroupView::lists_others() const {
@@ -175,7 +218,8 @@ bool GroupView::misses_since(std::uint64_t host, Instant since) const {
 
 bool GroupView::has_healthy_workers() const {
     return std::ranges::any_of(members_, [&](const GroupMember& member) {
-        return member.id != self_ && member.workers > 0 && !peers_.at(member.id).has_only_suspects;
+        return member.id != self_ && member.workers > 0 &&
+               !peers_.at(is_spoke() ? coordinator() : member.id).has_only_suspects;
     });
 }
 
@@ -204,6 +248,13 @@ std::vector<crypto::NodeId> GroupView::other_hosts() const {
     return hosts;
 }
 
+std::vector<crypto::NodeId> GroupView::other_holders() const {
+    std::vector<crypto::NodeId> hosts;
+    for (const GroupMember& member : members_)
+        if (member.id != self_ && is_holder(member)) hosts.push_back(member.host);
+    return hosts;
+}
+
 std::uint64_t GroupView::other_workers() const { return shares_ - own_shares_; }
 
 // Consecutive jobs share their entries in claims, grants and databases. The first jobs of a batch
@@ -218,6 +269,11 @@ bool GroupView::is_preferred_for(const JobId& job) const {
     if (other_workers() == 0 || shares_ == 0) return true;
     const std::uint64_t share = share_of(job);
     return share >= first_share_ && share < first_share_ + own_shares_;
+}
+
+std::uint64_t GroupView::distance_to(const JobId& job) const {
+    if (is_preferred_for(job)) return 0;
+    return (first_share_ + shares_ - share_of(job)) % shares_ * members_.size() / shares_;
 }
 
 bool GroupView::is_least_busy_for(const JobId& job,
@@ -236,8 +292,10 @@ bool GroupView::is_least_busy_for(const JobId& job,
 }
 
 std::vector<MemberId> GroupView::take_asked() {
-    const std::set<MemberId> asked = std::exchange(asked_, {});
-    return {asked.begin(), asked.end()};
+    std::vector<MemberId> asked;
+    for (const MemberId member : std::exchange(asked_, {}))
+        if (awaits(member)) asked.push_back(member);
+    return asked;
 }
 
 }  // namespace hearsay::host

@@ -120,6 +120,7 @@ void LocalQueue::judge_holders() {
 
 void LocalQueue::follow_members(const Rosters& rosters, Others others, Now now) {
     Group& group = seat_->member.group();
+    group.set_holders(holders_.hosts());
     if (!seat_->member.follow(rosters, others, now)) report_.state_value().forget();
     group.expects_others = holders_.all.size() > (holders_.has_self ? 1 : 0);
     if (services_.node.sync().values == gossip::SyncStage::current)
@@ -175,7 +176,7 @@ LocalQueue::Seat& LocalQueue::join() {
             return services_.node.allows(release.second, job.topic);
         });
     };
-    commands_.group = &seat_->member.group();
+    server_.turns.group = commands_.group = &seat_->member.group();
     services_.dispatch.workers.leases().attach(name_.name, seat_->member.group(), services_.now());
     return *seat_;
 }
@@ -484,6 +485,7 @@ void LocalQueue::serve_seat(Now now, Alarm& alarm) {
     Group& group = member.group();
     if (member.active_at().value_or(Instant::max()) <= now.monotonic) member.activate(now);
     for (const JobRange& jobs : news) group.jobs().merge_and_tell(jobs, now);
+    services_.dispatch.pauses.inform(group);
     // A stale job must be gone before the group serves, as it would be handed out.
     if (group.follow_view(now)) {
         seat_->window.read_again();
@@ -544,7 +546,7 @@ void LocalQueue::give_up_seat(Now now) {
     seat_->member.leave(false, now);
     save_changes();
     services_.dispatch.workers.expel_all(seat_->member);
-    commands_.group = nullptr;
+    server_.turns.group = commands_.group = nullptr;
     seat_.reset();
     ++services_.left;
 }

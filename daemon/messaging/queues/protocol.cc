@@ -88,7 +88,12 @@ private:
     void take(std::uint32_t& number) { number = reader_.u32(); }
     void take(JobState& state) {
         state = read_job_state(reader_);
-        is_valid_ &= state.status == JobStatus::waiting;
+        is_valid_ &= state.status <= last_status_;
+    }
+    // A database has only jobs that wait, but a reader is told which of them are held.
+    void take(JobPage& page) {
+        last_status_ = JobStatus::held;
+        JobPage::fields(*this, page);
     }
     void take(JobId& id) { (*this)(id.uid, id.index); }
     void take(JobFailure& failure) {
@@ -129,6 +134,7 @@ private:
     }
 
     ByteReader reader_;
+    JobStatus last_status_ = JobStatus::waiting;
     bool is_valid_ = true;
 };
 

@@ -258,6 +258,7 @@ void DurableQueues::announce(Entry& entry) {
         value = {entry.record, seat->member.epoch(), seat->member.left(),
                  seat->member.group().workers().count(),
                  seat->member.group().workers().count_recallable()};
+    value.takes_star = seat != nullptr;
     // Patterns that were added on two hosts at once may not fit together.
     std::string text = api::to_json(value);
     for (; entry.value.key().size() + text.size() > gossip::Value::kSizeMax &&
@@ -282,6 +283,7 @@ Rosters DurableQueues::refresh() {
     is_stale_ = false;
     refresh_at_.reset();
     refreshed_at_ = now().monotonic;
+    refresh_pause_ = rosters.pause;
     services_.is_changed = true;
     if (entries_.empty()) return rosters;
     const Others others = others_of(services_.node, rosters);
@@ -322,13 +324,16 @@ void DurableQueues::handle_event(const gossip::Event& event) {
                                     : entries_.empty() && other_networks_.empty())
         return;
     if (event.kind == value_changed && event.name.ends_with(api::kStateSuffix)) {
-        refresh_at_ = earliest(refreshed_at_ + kCountsPause, refresh_at_);
+        refresh_at_ = earliest(refreshed_at_ + kCountsPause + 4 * refresh_pause_, refresh_at_);
         return;
     }
     for (Entry* const entry : living_)
         if (LocalQueue::Seat* const seat = entry->queue->seat())
             seat->member.handle_event(event, now());
-    is_stale_ = true;
+    if (event.kind == value_changed && now().monotonic < refreshed_at_ + refresh_pause_)
+        refresh_at_ = earliest(refreshed_at_ + refresh_pause_, refresh_at_);
+    else
+        is_stale_ = true;
 }
 
 void DurableQueues::handle_reload() {

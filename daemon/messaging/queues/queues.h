@@ -190,6 +190,7 @@ private:
     bool is_stale_ = true;  // values or members have changed
     std::optional<Instant> refresh_at_;
     Instant refreshed_at_{};
+    Duration refresh_pause_{};  // see Rosters::pause
     Alarm alarm_;
     bool is_unsaved_ = false;
     bool has_stopped_ = false;

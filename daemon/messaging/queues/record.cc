@@ -140,6 +140,12 @@ std::size_t Holders::count_able_others() const {
 
 bool Holders::has_living_other() const { return std::ranges::any_of(all, &Holder::is_other); }
 
+std::vector<crypto::NodeId> Holders::hosts() const {
+    std::vector<crypto::NodeId> ids(all.size());
+    std::ranges::transform(all, ids.begin(), &Holder::id);
+    return ids;
+}
+
 bool HolderChoice::is_barred(const Rosters& rosters, const crypto::NodeId& host) const {
     const auto* const decided = decided_on(rosters, host);
     return rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue_) ||

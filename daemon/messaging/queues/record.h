@@ -56,6 +56,7 @@ struct Holders {
 
     std::size_t count_able_others() const;
     bool has_living_other() const;
+    std::vector<crypto::NodeId> hosts() const;
 };
 
 // What only this host knows of its own copy.

@@ -320,6 +320,7 @@ void JobServer::handle_read(const crypto::NodeId& sender, JobRead read, Instant 
 
 void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& alarm,
                       bool serves_others) {
+    turns.deal(waiting_, session, now, alarm);
     for (auto entry = waiting_.begin(); entry != waiting_.end();) {
         auto& [name, waiting] = *entry++;
         if (waiting.is_reading || !database_.has_memory()) continue;
@@ -328,7 +329,8 @@ void JobServer::serve(bool may_read, std::uint64_t session, Instant now, Alarm& 
         } else if (now >= waiting.until) {
             send_(name.first, JobPage{name.second, session, waiting.read.after, waiting.looked_to});
             waiting_.erase(std::prev(entry));
-        } else if (may_read && (serves_others || name.first == node_.identity().id) &&
+        } else if (may_read &&
+                   (serves_others ? waiting.has_turn : name.first == node_.identity().id) &&
                    (waiting.looked_to < database_.status().last_place || database_.has_backlog() ||
                     database_.is_hurried())) {
             // Jobs are read in the transaction that stores or frees them, which saves one.
@@ -347,6 +349,7 @@ bool JobServer::has_idle_reader() const {
 
 void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t session) {
     waiting.is_reading = true;
+    waiting.has_turn = false;
     database_.reserve(QueueDatabase::kReadBytesMax);
     const auto read = [after = waiting.looked_to,
                        patterns = waiting.read.patterns](JobStore& store) {
@@ -360,12 +363,13 @@ void JobServer::read_for(const Name& name, Waiting& waiting, std::uint64_t sessi
         asked.is_reading = false;
         if (!ready) return;
         asked.looked_to = ready->end;
-        if (ready->batches.empty() && ready->outlines.empty()) return;
         JobPage page{name.second, session, asked.read.after,
                      ready->end,  {},      std::move(ready->outlines)};
         for (JobBatch& batch : ready->batches)
             if (!asked.read.takes_outlines || !add_outlines(batch, page))
                 page.batches.push_back(std::move(batch));
+        turns.revise(page, name.first, asked.read);
+        if (page.batches.empty() && page.outlines.empty()) return;
         if (database_.status().is_keyed)
             std::ranges::transform(page.outlines, std::back_inserter(page.lines.emplace()),
                                    &JobOutline::line);

@@ -5,6 +5,7 @@
 #include "daemon/messaging/groups/group.h"
 #include "daemon/messaging/queues/database.h"
 #include "daemon/messaging/queues/mail.h"
+#include "daemon/messaging/queues/read_turns.h"
 
 namespace hearsay::host {
 
@@ -117,7 +118,9 @@ public:
     static constexpr std::size_t kFetchedBytesMax = std::size_t{1} << 20;
 
     JobServer(NodePort& node, QueueDatabase& database, SendToHost send)
-        : node_(node), database_(database), send_(std::move(send)) {}
+        : turns(node, database), node_(node), database_(database), send_(std::move(send)) {}
+
+    ReadTurns turns;
 
     void handle_read(const crypto::NodeId& sender, JobRead read, Instant now);
     // `may_read`: the database has no jobs that another is known to have finished.
@@ -127,13 +130,8 @@ public:
     bool has_idle_reader() const;
 
 private:
-    using Name = std::pair<crypto::NodeId, std::uint64_t>;  // a host and its reader
-    struct Waiting {
-        JobRead read;
-        std::uint64_t looked_to = 0;
-        Instant until;
-        bool is_reading = false;
-    };
+    using Name = ReadTurns::Name;
+    using Waiting = ReadTurns::Waiting;
 
     void read_for(const Name& name, Waiting& waiting, std::uint64_t session);
     void fetch_for(const Name& name, Waiting& waiting);

@@ -17,10 +17,12 @@ namespace {
 
 class RoutineStory {
 public:
-    explicit RoutineStory(std::uint64_t seed)
+    // `extra`: so many more hosts, and then each has a worker.
+    explicit RoutineStory(std::uint64_t seed, std::size_t extra = 0)
         : seed_(seed),
           random_(plan_random("routine", seed)),
-          hosts_(ethernet(1 + random_.below(5), seed)) {}
+          hosts_(ethernet(1 + extra + random_.below(5), seed)),
+          has_worker_on_each_(extra > 0) {}
 
     // A partition is no part of such a story, as each of its sides has the limits for itself.
     void tell_with_limits() {
@@ -71,6 +73,8 @@ public:
         network_.run_for(1s);
         for (const std::size_t host : hosts_.holders(0)) trace(host, "is a holder");
         for (std::uint64_t left = 2 + random_.below(3); left > 0; --left) add_worker(any_host());
+        for (const std::size_t host : network_.running())
+            if (has_worker_on_each_) add_worker(host);
         // Consecutive seeds begin with different episodes, so that a few of them have all.
         for (std::size_t turn = 0; turn < 3; ++turn) {
             work_for(random_.between(1s, 3s));
@@ -281,6 +285,7 @@ private:
     QueueHosts hosts_;
     Network& network_ = hosts_.network();
     LeaseWorkers workers_{hosts_};
+    bool has_worker_on_each_;
     bool is_split_ = false;
     api::QueueSettings settings_;
     bool is_limited_ = false;
@@ -319,6 +324,20 @@ TEST_CASE("routine operation keeps the order of each key", "[sim][story][routine
         INFO("replay with HEARSAY_SIM_SEED=" << seed
                                              << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
         RoutineStory(seed).tell_with_keys();
+    }
+}
+
+// With the fewest hosts, the view becomes a mesh whenever one of them restarts.
+TEST_CASE("routine operation keeps all its rules in a star", "[sim][story][routine][star]") {
+    static constexpr std::array kKinds{&RoutineStory::tell, &RoutineStory::tell_with_limits,
+                                       &RoutineStory::tell_with_keys};
+    // Each of these stories takes as long as many small ones.
+    const std::uint64_t count = 1 + number_from_environment("HEARSAY_SIM_SEEDS", 1) / 16;
+    for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
+        INFO("replay with HEARSAY_SIM_SEED=" << seed
+                                             << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
+        RoutineStory story(seed, host::GroupView::kMeshMax);
+        (story.*kKinds.at(seed / 2 % kKinds.size()))();
     }
 }
 

@@ -20,11 +20,13 @@ Duration time_of(const DirectLetter& one) {
 }
 
 // What would be flooded all the same is not worth a delay: a short answer goes back the way that
-// its question came, and an update of a group or a reminder is short and has no patience.
+// its question came, and an update of a small group or a reminder is short and has no patience.
+// The mail of queues answers no question, so it has no such way.
 Duration dial_patience_of(const DirectLetter& one) {
-    const bool waits = one.letter.kind == Letter::Kind::answer
-                           ? is_long_answer(one.letter, one.payload.size())
-                           : one.letter.patience_ms > 0 || one.letter.is_about_routes();
+    const bool waits =
+        one.letter.kind == Letter::Kind::answer
+            ? is_long_answer(one.letter, one.payload.size()) || one.letter.question.uid.is_zero()
+            : one.letter.patience_ms > 0 || one.letter.is_about_routes();
     return waits ? std::min(DirectLetters::kDialPatience, time_of(one) / 10) : Duration{};
 }
 
