@@ -19,8 +19,10 @@ namespace {
 
 class QueueStory {
 public:
-    explicit QueueStory(std::uint64_t seed)
+    // `extra`: so many more hosts, and then each has a worker.
+    explicit QueueStory(std::uint64_t seed, std::size_t extra = 0)
         : seed_(seed),
+          extra_(extra),
           random_(plan_random("queues", seed)),
           // Consecutive seeds begin with different episodes, so that a few of them have all.
           episodes_{episode(seed), episode(random_.next())},
@@ -41,6 +43,8 @@ public:
             add_worker(host);
             hosts_.create(host);
         }
+        for (const std::size_t host : network_.running())
+            if (extra_ > 0) add_worker(host);
         network_.run_for(2s);
         for (std::size_t turn = 0; turn < (episodes_[0] == &QueueStory::only_work ? 1 : 4);
              ++turn) {
@@ -79,7 +83,7 @@ private:
     bool has(Episode one) const { return std::ranges::count(episodes_, one) > 0; }
     // Any host may be the last one left to decide, and no story has more than 64.
     Options options() {
-        Options made = ethernet(3 + random_.below(4), seed_);
+        Options made = ethernet(3 + extra_ + random_.below(4), seed_);
         for (std::size_t host = 0; host < 64 && has(&QueueStory::change_access); ++host)
             made.keepers.insert(host);
         return made;
@@ -455,6 +459,7 @@ private:
     }
 
     std::uint64_t seed_;
+    std::size_t extra_;
     crypto::Random random_;
     std::array<Episode, 2> episodes_;
     QueueHosts hosts_;
@@ -468,19 +473,31 @@ private:
     std::set<std::size_t> excused_;
 };
 
-TEST_CASE("an accepted job stays until it is done, whatever befalls its hosts", "[sim][story]") {
-    const std::uint64_t count =
-        number_from_environment("HEARSAY_SIM_SEEDS", QueueStory::kEpisodeCount);
+// Returns the exemptions that the stories have used.
+ExemptionCounts tell_queue_stories(std::uint64_t count, std::size_t extra, const char* replay) {
     ExemptionCounts exemptions;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
-        QueueStory story(seed);
+        QueueStory story(seed, extra);
         story.tell();
         for (const auto& [rule, what] : story.breaches)
             FAIL_CHECK(rule << ": " << what << "; replay with HEARSAY_SIM_SEED=" << seed
-                            << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
+                            << " HEARSAY_SIM_SEEDS=1 ./dev test " << replay);
         exemptions += story.exemptions;
     }
-    check_shares(exemptions, count >= QueueStory::kEpisodeCount);
+    return exemptions;
+}
+
+TEST_CASE("an accepted job stays until it is done, whatever befalls its hosts", "[sim][story]") {
+    const std::uint64_t count =
+        number_from_environment("HEARSAY_SIM_SEEDS", QueueStory::kEpisodeCount);
+    check_shares(tell_queue_stories(count, 0, "sim_queues"), count >= QueueStory::kEpisodeCount);
+}
+
+// Each of these stories takes several times as long.
+TEST_CASE("an accepted job stays until it is done, also in a star", "[.][sim][story][star]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 1);
+    tell_queue_stories(std::min<std::uint64_t>(count, 2 * QueueStory::kEpisodeCount),
+                       host::GroupView::kMeshMax - 1, "sim_queues_long");
 }
 
 }  // namespace
