@@ -4,7 +4,8 @@
 #   --seed S    everything from this seed: what a failure prints
 #   --seeds N   so many random fault plans instead of 200, and load plans, churn plans and stories instead of 16; with --seed S: S and the following
 #   --nodes N   in networks of N nodes instead of 2 to 11; a failure needs it again to be replayed
-#   --long      2,000 random fault plans, 500 each for load, churn, programs and routes, and 20,000 node-hours; takes hours
+#   --long      2,000 random fault plans, 500 each for load, churn, programs and routes, and 20,000 node-hours; takes hours.
+#               It draws a new seed and prints it, unless --seed gives one
 #   --scale N   one network of N nodes; prints how well it does; --loss: half of it is killed at once as
 #               soon as it has formed, and the other phases are left out
 #   --quality   copies, repairs, hops and times of messages, beside those in tests/sim/quality.txt
@@ -38,12 +39,15 @@ while [ $# -gt 0 ]; do
     shift
 done
 if [ -n "$is_long" ]; then
+    export HEARSAY_SIM_SEED=${HEARSAY_SIM_SEED:-$((1000000 + SRANDOM % 999000000))}
+    echo "to repeat this run: ./dev sim --long --seed $HEARSAY_SIM_SEED"
     export HEARSAY_SIM_SEEDS=2000 HEARSAY_SIM_HOURS=20000
     "$program" "[chaos][even],[hours][even]" &
     first=$!
     result=0
     "$program" "[chaos][odd],[hours][odd]" || result=$?
     HEARSAY_SIM_SEEDS=500 "$program" "[invariant],[churn],[programs],[routed]" || result=$?
+    env -u HEARSAY_SIM_SEEDS "$program" "[slow_links]" || result=$?
     wait "$first" || result=$?
     exit "$result"
 fi

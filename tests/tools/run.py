@@ -14,6 +14,7 @@ import difflib
 import json
 import os
 import pathlib
+import random
 import re
 import signal
 import subprocess
@@ -404,7 +405,9 @@ class Run:
                 print(f"FLAKY {job.name}: failed beside other tests, then passed alone. This is a fault to trace: "
                       f"{log.with_suffix('.first')}")
             if job.verdict == "FAILED":
-                print(f"FAILED {job.name} ({log}); again: {self.again}{'' if job in self.builds else ' ' + job.name}")
+                seed = job.environment.get("HEARSAY_SIM_SEED")
+                again = f"HEARSAY_SIM_SEED={seed} {self.again}" if seed else self.again
+                print(f"FAILED {job.name} ({log}); again: {again}{'' if job in self.builds else ' ' + job.name}")
         verdicts = [test.verdict for test in self.tests]
         if stray_reports:
             print(f"{stray_reports}FAILED {UNKNOWN_TEST}: the sanitizer reports above")
@@ -419,6 +422,16 @@ class Run:
         print(f"{verdicts.count('ok')} passed, {failed} failed" + (f", {flaky} flaky" if flaky else "")
               + (f", {skipped} {'case' if skipped == 1 else 'cases'} skipped" if skipped else ""))
         return not failed and bool({"ok", "retried"} & set(verdicts))  # a run that checked nothing proves nothing
+
+
+def draw_seed(tests: list[Job]) -> None:
+    """Long simulations play new events in each run. The others keep the seed for which their costs have limits."""
+    simulations = [test for test in tests if {"sim", "long"} <= test.labels]
+    seed = os.environ.get("HEARSAY_SIM_SEED") or str(random.randrange(10**6, 10**9))
+    for test in simulations:
+        test.environment["HEARSAY_SIM_SEED"] = seed
+    if simulations:
+        print(f"the long simulations run with HEARSAY_SIM_SEED={seed}", flush=True)
 
 
 def main() -> int:
@@ -449,6 +462,7 @@ def main() -> int:
     for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
         signal.signal(number, lambda *_: sys.exit(130))
     compile_shared_modules()
+    draw_seed(tests)
     builds_all = options.long and not options.words
     note = "" if options.words or options.long else left_out(known)
     run = Run(options.build.resolve(), tests, options.long, options.again, builds_all, options.installer,

@@ -75,6 +75,15 @@ class Runner(InFolder):
         self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 2 failed, 1 case skipped"))
         self.assertIn("did you mean good?", self.run_tests("god", **tests)[1])
 
+    def test_long_simulations_get_a_new_seed_with_which_they_can_be_run_again(self):
+        tests = dict(short=("sim", "! printenv HEARSAY_SIM_SEED"), long=('"sim;long"', "! printenv HEARSAY_SIM_SEED"))
+        seeds = set()
+        for _ in range(2):
+            self.assertEqual(self.run_tests("--long", **tests), (1, "1 passed, 1 failed"))
+            seeds |= set(re.findall(r"run with HEARSAY_SIM_SEED=(\d+)\n.*\b\1\n.*again: HEARSAY_SIM_SEED=\1 ",
+                                    self.said, re.DOTALL))
+        self.assertEqual(len(seeds), 2, self.said)
+
     def test_what_a_later_step_of_ci_runs_is_left_out_unless_it_is_asked_for(self):
         tests = dict(good=("unit", "true"), bad=('"fuzz;later"', "false"))
         self.assertEqual(self.run_tests(**tests), (0, "1 passed, 0 failed"))
