@@ -16,7 +16,7 @@ namespace hearsay::gossip {
 //      ends after kDrainTimeMax, and at once if there is nobody to dial. In the last kCopyTime,
 //      another host also gets what the members of a route have been too slow for.
 //   2. It floods its goodbye, and serves its neighbours until they have asked for nothing of its
-//      own for kGoodbyeTime.
+//      own for kGoodbyeTime. It accepts no further message, since that might not leave in time.
 //   3. It closes its links.
 class Departure {
 public:

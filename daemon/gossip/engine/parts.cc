@@ -266,7 +266,7 @@ void Engine::Parts::run_commands(Now now) {
     }
     run_routes(now);
     direct.handle_timeout(now);
-    run_publishes(now);
+    if (!departure.has_said_goodbye()) run_publishes(now);
     if (departure.is_asked()) pings.give_up();
     departure.handle_timeout(now);
     if (departure.has_left())
@@ -372,9 +372,9 @@ std::optional<Instant> Engine::Parts::find_deadline() const {
         next = earliest(next, beacons.next_deadline());
         next = earliest(next, scan.next_deadline());
         next = earliest(next, sweep.next_deadline());
+        next = earliest(next, gate.next_deadline());
     }
     next = earliest(next, departure.next_deadline());
-    next = earliest(next, gate.next_deadline());
     return next == Instant::max() ? std::nullopt : std::optional(next);
 }
 
