@@ -69,7 +69,8 @@ foreach(NAME sim_tests sim_programs)
   target_sources(${NAME} PRIVATE programs/programs_test.cc programs/cases_test.cc
     programs/requests_test.cc programs/routes_test.cc programs/positions_test.cc programs/catch_up_test.cc
     programs/slow_line_test.cc programs/judge_test.cc programs/group_clocks_test.cc
-    programs/reader_clocks_test.cc programs/route_history_test.cc programs/backlog_test.cc)
+    programs/reader_clocks_test.cc programs/route_history_test.cc programs/backlog_test.cc
+    programs/full_store_test.cc)
   target_link_libraries(${NAME} PRIVATE sim_stories hearsay_catch)
   hearsay_link_first(${NAME} hearsay_gossip sim_world sim_load hearsay_messaging sim_stories)
 endforeach()

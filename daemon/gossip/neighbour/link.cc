@@ -701,6 +701,7 @@ void Link::note_written(const StoredBatch& batch, std::size_t bytes) {
 void Link::note_sending(const StoredBatch& batch, const ChunkRef& chunk) {
     sending_.push_back(chunk);
     drain_.note_sent(batch.chunks[chunk.index].bytes.size());
+    if (batch.is_message() && !chunk.is_catch_up) lags_.note_sent(batch, last_received_);
     core_.count(Counter::chunks_sent);
 }
 

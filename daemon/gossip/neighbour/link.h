@@ -9,6 +9,7 @@
 #include "daemon/gossip/neighbour/channel.h"
 #include "daemon/gossip/neighbour/drain_meter.h"
 #include "daemon/gossip/neighbour/extra_queue.h"
+#include "daemon/gossip/neighbour/lag_meter.h"
 #include "daemon/gossip/neighbour/pacer.h"
 #include "daemon/gossip/neighbour/path_size.h"
 #include "daemon/gossip/neighbour/send_queue.h"
@@ -176,6 +177,8 @@ public:
     std::size_t live_chunks_queued() const { return chunks_queued() + chunks_.live_bulk_size(); }
     std::uint64_t bytes_sent() const { return bytes_sent_; }
     const DrainMeter& drain() const { return drain_; }
+    // Without what the neighbour catches up on.
+    std::span<const LagMeter::Lag> lags() { return lags_.readings(last_received_); }
 
     // Sends what is due and fits the outbox. True when it was cut short by the outbox's bound.
     bool flush(ChunkStore& store, ChunkEncodings& encodings, Now now);
@@ -338,6 +341,7 @@ private:
     BlackHoleDetector black_holes_;
     Pacer pacer_;
     DrainMeter drain_;
+    LagMeter lags_;
     std::uint64_t moves_ = 0;
     bool has_just_moved_ = false;  // until the next flush
 

@@ -204,6 +204,11 @@ std::optional<Instant> ChunkStore::next_deadline() const {
     return due_.front().deadline;
 }
 
+std::uint64_t ChunkStore::room_of(const StoredBatch& batch) const {
+    const std::uint64_t own = batch.place.share->bytes;
+    return std::max(own + bytes_max_ - std::min(bytes_, bytes_max_), (own + shares_.largest()) / 2);
+}
+
 void ChunkStore::forget_link(std::size_t link) {
     const LinkMask others = ~mask_of(link);
     for (const std::uint32_t slot : by_uid_)
@@ -246,6 +251,7 @@ void StoreShares::add(StoredBatch& batch) {
     GroupKey key{static_cast<std::uint8_t>(std::bit_width(batch.header.lifetime_ms)),
                  batch.topic_hash};
     if (share.groups.size() >= kGroupsMax && !share.groups.contains(key)) key.topic = 0;
+    batch.added_before = std::exchange(share.added, share.added + batch.byte_count);
     link(batch, share, key);
     reorder(share);
 }
@@ -262,6 +268,7 @@ void StoreShares::link(StoredBatch& batch, Share& share, GroupKey key) {
 
 void StoreShares::grow(const StoredBatch& batch, std::size_t bytes) {
     batch.place.share->bytes += bytes;
+    batch.place.share->added += bytes;
     batch.place.group->bytes += bytes;
     reorder(*batch.place.share);
 }
@@ -309,6 +316,7 @@ bool StoreShares::spare_held_back(StoredBatch& batch, const StoredBatch& keep) {
 }
 
 void StoreShares::make_oldest(StoredBatch& batch) {
+    batch.added_before = 0;
     Place& place = batch.place;
     if (place.older == nullptr) return;
     place.older->place.newer = place.newer;
@@ -364,12 +372,14 @@ StoredBatch* StoreShares::next_out_of(const Share& share, const StoredBatch& kee
         tier_bytes[key.lifetime_class][key.tier] += group.bytes;
     }
     StoredBatch* out = nullptr;
-    std::array<std::uint64_t, 3> most{};
+    std::array<std::uint64_t, 4> most{};
     for (const auto& [key, group] : share.groups) {
         StoredBatch* const oldest = group.oldest == &keep ? keep.place.newer : group.oldest;
-        const std::array size{class_bytes[key.lifetime_class],
+        if (oldest == nullptr) continue;
+        const bool is_old = share.added - oldest->added_before > share.bytes / 2;
+        const std::array size{std::uint64_t{is_old}, class_bytes[key.lifetime_class],
                               tier_bytes[key.lifetime_class][key.tier], group.bytes};
-        if (oldest == nullptr || size <= most) continue;
+        if (size <= most) continue;
         most = size;
         out = oldest;
     }

@@ -29,6 +29,9 @@ inline std::uint8_t flow_of(const crypto::NodeId& publisher) {
 // member that floods, or that begins messages of 4,096 chunks and never ends them, pushes out its
 // own and nobody else's, and logs push out logs, not the same host's one order.
 //
+// The newest half of a publisher's share leaves last, whatever its topics. Neighbours and readers
+// may still be fetching it, and beside many topics a burst would otherwise push out itself.
+//
 // Shares are compared in steps of 1/64 of the store, so that few batches move their publisher in
 // the order. Of publishers in the same step the first to come loses first.
 //
@@ -66,6 +69,7 @@ public:
     struct Share {
         crypto::NodeId publisher;
         std::uint64_t bytes = 0;
+        std::uint64_t added = 0;   // bytes, including those that have left
         std::uint64_t step = 0;    // what it is ordered by
         std::uint64_t number = 0;  // falls with each new publisher
         std::map<GroupKey, Group> groups;
@@ -100,6 +104,8 @@ public:
     static bool spare_held_back(StoredBatch& batch, const StoredBatch& keep);
     // It is the next of its group to leave.
     static void make_oldest(StoredBatch& batch);
+    // The bytes of the publisher that has most. Precondition: some batch is stored.
+    std::uint64_t largest() const { return order_.rbegin()->second->bytes; }
 
     // The bytes of all; aborts when a list or the order contradicts itself.
     std::uint64_t check_invariants() const;
@@ -160,11 +166,14 @@ struct StoredBatch {
     std::uint64_t arrived_number = 0;
     std::uint64_t ordered_number = 0;
     std::size_t byte_count = 0;
+    std::uint64_t added_before = 0;  // StoreShares::Share::added when it came
     std::uint32_t slot = 0;
     std::uint32_t generation = 0;
     StoreShares::Place place;         // among what its publisher has stored
 
     bool is_whole() const { return held_count == chunks.size(); }
+    // How many bytes of its publisher's other batches have been stored since it came.
+    std::uint64_t bytes_since() const { return place.share->added - added_before - byte_count; }
     // At the latest, whatever the publisher's clock says.
     Instant published_by() const { return is_age_known ? published_at : stored_at; }
     bool is_passed_on() const { return std::ranges::all_of(chunks, &StoredChunk::is_acked); }
@@ -249,6 +258,8 @@ public:
 
     std::size_t size() const { return by_uid_.size(); }
     std::uint64_t bytes() const { return bytes_; }
+    // About how many bytes the publisher of that batch can have here before it evicts its own.
+    std::uint64_t room_of(const StoredBatch& batch) const;
     void check_invariants() const;
 
 private:

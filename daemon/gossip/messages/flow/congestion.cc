@@ -22,10 +22,12 @@ void Congestion::update(Instant now) {
         measured_bytes_ = core_.message_bytes;
     }
     links_.for_each([&](Link& link) {
-        if (!link.drain().is_narrow(now) || link.is_slow()) return;
+        if (link.is_slow()) return;
+        Peer& peer = peers_[link.slot()];
+        if (peer.lag_notice_at <= now) tell_of_lags(link, peer, now);
+        if (!link.drain().is_narrow(now)) return;
         const std::size_t queued = link.all_chunks_queued();
         if (queued <= SendQueue::kShortLane) return;
-        Peer& peer = peers_[link.slot()];
         const bool is_long = link.drain().time_for(queued) > Throttle::kQueueTarget;
         if (peer.backlog_at <= now) {
             peer.backlog_at = now + kBacklogInterval;
@@ -47,19 +49,46 @@ void Congestion::tell_publishers(const Link& link, Peer& peer, Instant now) {
         StoredBatch* const batch = store_.find(backlog.newest);
         if (wait <= kWaitMax || batch == nullptr || !batch->is_message()) continue;
         peer.notice_at = now + kInterval;
-        const CongestionNotice notice{
-            .publisher = batch->header.publisher,
-            .batch = batch->uid,
-            .host = link.id(),
-            .wait_ms = static_cast<std::uint32_t>(wait / std::chrono::milliseconds(1)),
-            .share = capped_u32(rate / static_cast<double>(backlogs.size())),
-            .host_rate = std::max(capped_u32(rate), peer.receive_rate)};
-        if (notice.publisher != core_.self_id)
-            send(notice);
-        else if (!tell_self(link, *batch, notice, now))
-            continue;
-        peer.paced_until = now + Throttle::kPacedFor;
+        if (tell(link, *batch, wait, rate / static_cast<double>(backlogs.size()), now))
+            peer.paced_until = now + Throttle::kPacedFor;
     }
+}
+
+void Congestion::tell_of_lags(Link& link, Peer& peer, Instant now) {
+    const auto lags = link.lags();
+    if (lags.empty() || !link.is_waited_for() || link.is_catching_up(now) ||
+        link.silence(now) >= Link::kSlowAfter)
+        return;
+    const bool is_stalled = link.is_stalled(now);
+    for (const LagMeter::Lag& lag : lags) {
+        StoredBatch* const batch = store_.find(lag.oldest);
+        if (batch == nullptr) continue;
+        // A neighbour that has stalled has taken nothing of what has come since either.
+        const std::uint64_t bytes = is_stalled ? batch->bytes_since() : lag.bytes;
+        if (bytes <= kLagMin || bytes <= store_.room_of(*batch) / 4) continue;
+        peer.lag_notice_at = now + kLagInterval;
+        // Only a narrow link has a rate at which to pace the publisher afterwards.
+        const double share =
+            link.drain().is_narrow(now) ? link.drain().bytes_per_second() : UINT32_MAX;
+        tell(link, *batch, Throttle::kQueueTarget + 2 * kLagInterval, share, now);
+    }
+}
+
+bool Congestion::tell(const Link& link, StoredBatch& batch, Duration wait, double share,
+                      Instant now) {
+    const double least =
+        link.drain().is_narrow(now) ? 0 : DrainMeter::kNarrowRate * Backpressure::kChunkBytes;
+    const CongestionNotice notice{
+        .publisher = batch.header.publisher,
+        .batch = batch.uid,
+        .host = link.id(),
+        .wait_ms = static_cast<std::uint32_t>(wait / std::chrono::milliseconds(1)),
+        .share = capped_u32(share),
+        .host_rate = std::max(capped_u32(std::max(link.drain().bytes_per_second(), least)),
+                              peers_[link.slot()].receive_rate)};
+    if (notice.publisher == core_.self_id) return tell_self(link, batch, notice, now);
+    send(notice);
+    return true;
 }
 
 // If no link that carries our messages is much faster, the bottleneck is this host's own uplink.

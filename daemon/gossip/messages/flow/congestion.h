@@ -16,14 +16,23 @@ namespace hearsay::gossip {
 // Nobody is slowed down for a configured leaf, for what a neighbour catches up on after it was
 // offline, or for that neighbour while it begins to (Backpressure::is_excused).
 //
-// Bounds: kNoticesMax publishers of a link in each kInterval, those with the longest queues;
-// kHopsMax hops; kForwardRate notices a second are passed on.
+// On any link, a publisher also gets notices while the neighbour is behind it by a quarter of its
+// room in the store (LagMeter). The store spares the newest half, so the publisher waits before
+// anything that the neighbour lacks is evicted. A stall is no excuse for that, until Link::is_slow.
+//
+// Bounds: kNoticesMax publishers of a link in each kInterval, those with the longest queues, and
+// those of its LagMeter in each kLagInterval; kHopsMax hops; kForwardRate notices a second are
+// passed on.
 class Congestion {
 public:
     static constexpr Duration kWaitMax = DrainMeter::kLongQueue;
     static constexpr Duration kInterval = std::chrono::milliseconds(250);
     static constexpr Duration kBacklogInterval = std::chrono::milliseconds(500);
     static constexpr Duration kBacklogBelievedFor = 3 * kBacklogInterval;
+    // Each such notice holds the publisher for twice this time.
+    static constexpr Duration kLagInterval = std::chrono::milliseconds(50);
+    // A neighbour that keeps up can be behind by a relay's queue, or by one large message.
+    static constexpr std::uint64_t kLagMin = std::uint64_t{2} << 20;
     static constexpr std::size_t kNoticesMax = 16;
     static constexpr std::uint8_t kHopsMax = 16;
     static constexpr double kForwardRate = 500;
@@ -56,12 +65,15 @@ private:
     struct Peer {
         Instant backlog_at{};  // it is told again
         Instant notice_at{};   // publishers are told again
+        Instant lag_notice_at{};
         Instant paced_until{};
         std::uint32_t receive_rate = 0;
     };
 
     void tell_publishers(const Link& link, Peer& peer, Instant now);
+    void tell_of_lags(Link& link, Peer& peer, Instant now);
     // False: the bottleneck is this host's uplink.
+    bool tell(const Link& link, StoredBatch& batch, Duration wait, double share, Instant now);
     bool tell_self(const Link& link, StoredBatch& batch, CongestionNotice notice, Instant now);
     void send(const CongestionNotice& notice);
 
