@@ -74,6 +74,10 @@ Bytes encode_deliveries(const PastDeliveries& past, ByteView state) {
     }
     writer.u32(static_cast<std::uint32_t>(past.ordered.size()));
     for (const std::uint32_t place : past.ordered) writer.u32(place);
+    for (const Bytes& content : past.held_contents) {
+        writer.u32(static_cast<std::uint32_t>(content.size()));
+        writer.bytes(content);
+    }
     return with_checksum(std::move(out));
 }
 
@@ -91,6 +95,10 @@ std::optional<PastDeliveries> decode_deliveries(ByteView bytes, ByteView state) 
     for (std::uint32_t i = 0; i < ordered_count && reader.ok(); ++i) {
         past.ordered.push_back(reader.u32());
         if (past.ordered.back() >= batch_count) return std::nullopt;
+    }
+    while (reader.ok() && !reader.rest().empty()) {
+        const ByteView content = reader.bytes(reader.u32());
+        past.held_contents.emplace_back(content.begin(), content.end());
     }
     if (!reader.at_end()) return std::nullopt;
     return past;

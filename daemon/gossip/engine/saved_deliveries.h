@@ -8,7 +8,9 @@ namespace hearsay::gossip {
 
 // What was delivered, beside the saved state of one clean stop (saved_state.h). As bytes:
 //   "hearsay-deliveries-1\n" | checksum of that state[32] | epoch u64 | restarted_ms u64
-//   | batch_count u32 | batch... | ordered_count u32 | place u32... | checksum[32]
+//   | batch_count u32 | batch... | ordered_count u32 | place u32... | content...
+//   | checksum[32]
+//   content: size u32 | see PastDeliveries::held_contents. A stored file may have none
 //   batch: uid[16] | message_count u32 | delivered_ms u64 | ends_ms u64 | publisher[32]
 //          | epoch u64 | seq u64 | order u8
 //   order: 1 if it is displaced, else 2 if it was read ahead; plus 4 if it was read again. An

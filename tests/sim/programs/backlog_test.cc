@@ -87,6 +87,38 @@ TEST_CASE("a backlog outlasts eviction, and a restart of all hosts", "[sim][prog
     CHECK(shop.received() == Shop::first(155));
 }
 
+// On a route, short messages do not overtake a large one of their topic.
+TEST_CASE("what is held back for its order outlasts a clean stop",
+          "[sim][programs][backlog][flood]") {
+    const bool is_reading = GENERATE(false, true);
+    const int stops = GENERATE(1, 2);
+    // After a long stop no other host has the held messages, but the earlier one still comes.
+    const Duration pause = GENERATE(Duration(), 3 * Shop::kLifetime);
+    CAPTURE(is_reading, stops, pause / 1s);
+    Shop shop;
+    Network& network = shop.network;
+    shop.set_stopped(!is_reading);
+    network.bottlenecks().set_access(1, {4 * kMbit});
+    shop.publish(1, 1h, 300'000);
+    shop.publish(3);
+    const MessageHistory& last = shop.hosts.history().messages.back();
+    REQUIRE(network.run_until([&] { return last.delivered.contains(1); }, 500ms));
+    network.fabric().set_group(1, 1);
+    for (int stop = 0; stop < stops; ++stop) {
+        if (stop > 0) network.restart(1);
+        network.run_for(100ms);
+        network.stop_and_wait(1);
+    }
+    REQUIRE(shop.program.reader().seen.empty());
+    network.run_for(pause);
+    network.heal();
+    network.restart(1);
+    network.run_for(3 * Shop::kLifetime);
+    // Order is given up only for messages that have expired.
+    CHECK(shop.received() == (pause > 0s ? Shop::Numbers{1, 2, 3, 0} : Shop::first(4)));
+    CHECK(shop.gaps() == 0);
+}
+
 TEST_CASE("a lifetime that was given stays a deadline in a backlog", "[sim][programs][backlog]") {
     Shop shop;
     shop.publish(2);

@@ -62,6 +62,26 @@ Bytes to_portable(const StoredBatch& batch) {
     return bytes;
 }
 
+std::optional<StoredBatch> from_portable(ByteView bytes, const crypto::NetworkId& network) {
+    const auto read = read_portable_batch(bytes, network, nullptr);
+    auto cut = read ? chunks_of(*read) : std::nullopt;
+    if (!read || !cut) return std::nullopt;
+    StoredBatch batch;
+    batch.header = read->header;
+    batch.topic = read->header.topic;
+    batch.uid = read->uid;
+    batch.signature = read->signature;
+    batch.tree = std::move(cut->tree);
+    for (const wire::Chunk& chunk : cut->chunks)
+        batch.chunks.push_back({.bytes = Bytes(chunk.bytes.begin(), chunk.bytes.end()),
+                                .first_message = chunk.first_message,
+                                .lead = chunk.lead,
+                                .is_held = true});
+    batch.held_count = batch.chunks.size();
+    batch.byte_count = sizeof(batch) + bytes.size();
+    return batch;
+}
+
 Bytes to_portable(const KeptStatement& message) {
     Bytes bytes{kPortableKept};
     ByteWriter(bytes).bytes(*message.bytes);

@@ -27,6 +27,10 @@ struct PortableChunks {
 };
 std::optional<PortableChunks> chunks_of(const PortableBatch& batch);
 
+// The reverse of to_portable(), for a batch outside the store. The signature is not checked, and
+// the header views `bytes`. nullopt: they are damaged.
+std::optional<StoredBatch> from_portable(ByteView bytes, const crypto::NetworkId& network);
+
 // Both return nullopt if the bytes are of the other kind or damaged. With a `verifier` they also
 // prove that the publisher has signed them for this network. The first views `bytes`.
 std::optional<PortableBatch> read_portable_batch(ByteView bytes, const crypto::NetworkId& network,

@@ -5,6 +5,7 @@
 
 #include "base/byte_io.h"
 #include "base/insist.h"
+#include "daemon/gossip/messages/batch/portable.h"
 #include "daemon/gossip/statements/clock.h"
 #include "daemon/gossip/statements/sync/sync_state.h"
 #include "wire/limits.h"
@@ -15,6 +16,8 @@ namespace {
 constexpr Duration kLifetimeMax = std::chrono::milliseconds(wire::kLifetimeMsMax);
 // A reader's cursor is made at most so long before it asks for earlier messages.
 constexpr Duration kAskingTime = std::chrono::milliseconds(100);
+// Of PastDeliveries::held_contents: half of the largest file that a daemon reads at its start.
+constexpr std::size_t kHeldContentsMax = std::size_t{128} << 20;
 
 std::uint64_t unix_ms(Instant at, Now now) {
     const std::int64_t ms = static_cast<std::int64_t>(now.wall.ms) +
@@ -122,23 +125,25 @@ void Deliveries::watch_store(ChunkStore& store) {
     ordered_.on_placed = [this](const DeliveryLog::Entry& entry) {
         if (StoredBatch* const batch = ordered_.batch_of(entry))
             batch->ordered_number = entry.number;
-        else
-            retained_.note_ordered(entry.uid, position_at(entry.number));
+        retained_.note_ordered(entry.uid, position_at(entry.number));
     };
     store.on_leaving = [this](StoredBatch& batch, bool is_expired) {
-        if (!retained_.is_on() || (is_expired && !batch.has_default_lifetime())) return;
-        const DeliveryLog::Entry* const entry = arrived_.at(batch.arrived_number);
-        if (entry == nullptr) return;
-        LeavingBatch leaving{batch.uid,
-                             {},
-                             is_expired,
-                             false,
-                             position_at(entry->number),
-                             position_at(batch.ordered_number)};
-        for (TopicSummary::Item& item : entry->topics.items())
-            leaving.topics.push_back(std::move(item.pattern));
-        retained_.add(batch, std::move(leaving));
+        if (retained_.is_on()) retain(batch, is_expired);
     };
+}
+
+void Deliveries::retain(StoredBatch& batch, bool is_expired) {
+    const DeliveryLog::Entry* const entry = arrived_.at(batch.arrived_number);
+    if (entry == nullptr || (is_expired && !batch.has_default_lifetime())) return;
+    LeavingBatch leaving{batch.uid,
+                         {},
+                         is_expired,
+                         false,
+                         position_at(entry->number),
+                         position_at(batch.ordered_number)};
+    for (TopicSummary::Item& item : entry->topics.items())
+        leaving.topics.push_back(std::move(item.pattern));
+    retained_.add(batch, std::move(leaving));
 }
 
 void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stream& stream,
@@ -478,7 +483,7 @@ void Deliveries::pass(Cursor& cursor, const DeliveryLog::Entry& entry) const {
 bool Deliveries::waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& entry,
                                    const ReplayFilter& filter) const {
     const auto find_needed = [&](const DeliveryLog::Entry& one) {
-        const bool is_needed = may_come_back(one) &&
+        const bool is_needed = may_come_back(one) && !is_there(one) &&
                                may_be_wanted(one, first_unread(cursor, one), filter) &&
                                !has_finished(one, filter);
         return is_needed ? refetch_.find(one.uid) : nullptr;
@@ -684,7 +689,9 @@ PastDeliveries Deliveries::save(Now now) const {
     if (restarted_at_) past.restarted_ms = unix_ms(*restarted_at_, now);
     std::unordered_map<crypto::Uid, std::uint32_t, KeyedHash> places(arrived_.size(),
                                                                      KeyedHash{core_.hash_key});
+    std::vector<const StoredBatch*> contents;
     for (const DeliveryLog::Entry& entry : arrived_.entries_with_forgotten()) {
+        contents.push_back(retained_.is_on() ? batch_of(entry) : nullptr);
         PastDeliveries::Batch batch{entry.uid,
                                     entry.message_count,
                                     unix_ms(entry.at, now),
@@ -720,8 +727,15 @@ PastDeliveries Deliveries::save(Now now) const {
         batch.was_read_ahead = late != nullptr && late->read_at.first < entry.number;
         batch.was_reread |= entry.reread_to != 0;
     }
-    for (const PublisherOrder::HeldBatch& held : order_.held())
-        if (add_in_order(held.uid)) past.held.push_back(held);
+    std::size_t bytes = 0;
+    for (const PublisherOrder::HeldBatch& held : order_.held()) {
+        if (!add_in_order(held.uid)) continue;
+        past.held.push_back(held);
+        const StoredBatch* const batch = contents[past.ordered.back()];
+        if (batch == nullptr || (bytes += batch->byte_count) > kHeldContentsMax) continue;
+        past.held_contents.resize(past.held.size());
+        past.held_contents.back() = to_portable(*batch);
+    }
     past.late_batches = order_.late().save(numbers);
     return past;
 }
@@ -801,7 +815,19 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
     if (!past.late_batches.empty()) order_.late().restore(past.late_batches, first);
     for (std::size_t i = 0; i < past.held.size(); ++i)
         order_.hold_again(past.held[i], entries[past.ordered[passed + i]], now.monotonic);
+    for (std::size_t i = 0; i < std::min(past.held.size(), past.held_contents.size()); ++i)
+        retain_restored(past.held_contents[i], entries[past.ordered[passed + i]], now.monotonic);
     refetch_.expect_offers(now.monotonic);
+}
+
+// The batch counts as having left the store at the stop, so the names that lack it take it.
+void Deliveries::retain_restored(ByteView content, const DeliveryLog::Entry& entry, Instant now) {
+    auto batch = from_portable(content, core_.network.id);
+    if (!batch || batch->uid != entry.uid) return;
+    batch->arrived_number = entry.number;
+    batch->deadline = entry.deadline;
+    batch->hops = batch->header.publisher == core_.self_id ? 0 : 1;
+    retain(*batch, entry.deadline <= now);
 }
 
 void Deliveries::append_restored(const DeliveryLog::Entry& held, Instant now) {

@@ -136,6 +136,8 @@ private:
 
     const DeliveryLog& log_of(bool in_order) const { return in_order ? ordered_ : arrived_; }
     void watch_store(ChunkStore& store);
+    void retain(StoredBatch& batch, bool is_expired);
+    void retain_restored(ByteView content, const DeliveryLog::Entry& entry, Instant now);
     void resume_after(Cursor& cursor, const DeliveryLog::Entry& entry, std::uint32_t index) const;
     static std::uint32_t first_unread(const Cursor& cursor, const DeliveryLog::Entry& entry);
     bool has_finished(const DeliveryLog::Entry& entry, const ReplayFilter& filter) const;

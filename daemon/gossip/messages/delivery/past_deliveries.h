@@ -47,6 +47,8 @@ struct PastDeliveries {
     Bytes route_topics{};                // encode_route_topics(); likewise
     // The last of `ordered`, which still waited for earlier ones.
     std::vector<Held> held{};
+    // For each of those its portable bytes, or none. No backlog can take a batch that is held back.
+    std::vector<Bytes> held_contents{};
 };
 
 }  // namespace hearsay::gossip
