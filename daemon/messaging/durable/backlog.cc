@@ -45,6 +45,7 @@ void Backlog::rewind() {
     sent_.clear();
     sent_bytes_ = 0;
     sent_gaps_.clear();
+    gap_count_ = 0;
 }
 
 // What it was sent can still be confirmed over another connection.
@@ -137,6 +138,12 @@ bool Backlog::confirm(const gossip::MessageId& message, bool alone) {
 void Backlog::confirm_later(bool alone) {
     finish_gaps_before(UINT64_MAX);
     if (!alone) take_out(sent_.begin(), sent_.end());
+}
+
+bool Backlog::confirm_gaps(std::uint64_t count) {
+    if (count != gap_count_) return false;
+    finish_gaps_before(UINT64_MAX);
+    return true;
 }
 
 void Backlog::take_out(const std::deque<Sent>::iterator& first,

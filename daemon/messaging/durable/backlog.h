@@ -13,7 +13,7 @@ namespace hearsay::host {
 // the message store. docs/decisions/delivery.md#backlogs has the reasons.
 class Backlog {
 public:
-    // Nothing confirms a gap. A program that ends this soon after one may have failed at its start.
+    // A program that ends this soon after an unconfirmed gap may have failed at its start.
     static constexpr Duration kGapReadTime = std::chrono::seconds(10);
 
     // The reader that is being served.
@@ -48,6 +48,10 @@ public:
     bool confirm(const gossip::MessageId& message, bool alone);
     // Likewise for a message that was sent from the store, behind all of these.
     void confirm_later(bool alone);
+    // To be called for each gap that the program is sent, also from the store.
+    void count_gap() { ++gap_count_; }
+    // The last program has read so many gaps. False, and none is finished, if it was sent more.
+    bool confirm_gaps(std::uint64_t count);
     // Finishes the gaps that the program has had time to read.
     void settle_gaps(Instant now);
 
@@ -107,6 +111,7 @@ private:
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
     std::deque<SentGap> sent_gaps_;
+    std::uint64_t gap_count_ = 0;
 };
 
 }  // namespace hearsay::host

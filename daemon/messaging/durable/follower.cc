@@ -433,7 +433,7 @@ void Follower::read(std::size_t looks, std::size_t queued_max) {
     while (!reads_backlog() && has_room_to_follow() && program_.queued() < queued_max) {
         const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
         if (!step.gap && step.messages.empty()) return;
-        if (step.gap && named_ != nullptr) named_->note_gap(step.gap, feed_.now().wall);
+        if (step.gap && named_ != nullptr) named_->note_gap(step, feed_.now().wall);
         if (step.gap) tell_gap(step.gap);
         if (skips(step, hosts)) continue;
         for (auto rest = step.messages; !rest.empty();) {
@@ -567,6 +567,7 @@ void Follower::look_for_losses() {
 
 void Follower::tell_gap(const gossip::Gap& gap) {
     missed_ahead_ = 0;
+    if (named_ != nullptr) named_->backlog.count_gap();
     if (gap.reason != gossip::ReplayGap::never_came) missed_ += gap.missed;
     // Its own id a named reader cannot have made up.
     const bool is_own_id = is_resumed_ && gap.reason == gossip::ReplayGap::unknown_id;

@@ -160,10 +160,18 @@ void NamedReader::end_batch() {
         sent->is_batch_sent = true;
 }
 
-void NamedReader::note_gap(const gossip::Gap& gap, WallTime now) {
+void NamedReader::note_gap(const gossip::ReplayStep& step, WallTime now) {
     last_gap_at_ = now;
-    last_gap_.add(gap);
+    last_gap_.add(step.gap);
     is_gap_queued_ = !sent_.empty();
+    if (step.passed) newest_ = behind(*step.passed);
+}
+
+void NamedReader::confirm_gaps(std::uint64_t count) {
+    if (!backlog.confirm_gaps(count)) return;
+    last_gap_ = {};
+    for (Sent& sent : sent_) sent.gap_before = {};
+    finish_sent(0);  // the place on disk passes the gap
 }
 
 bool NamedReader::confirm(const gossip::MessageId& message, bool alone) {

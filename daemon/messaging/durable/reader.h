@@ -103,8 +103,10 @@ public:
     void note_flagged() { sent_.back().is_flagged = true; }
     // True once for each unconfirmed message that the previous connection was sent in order.
     bool take_sent_in_order(const gossip::MessageId& id) { return sent_in_order_.erase(id) > 0; }
-    // A reader that ends before it has got to this gap, or soon after, is sent it again.
-    void note_gap(const gossip::Gap& gap, WallTime now);
+    // A reader that ends before it has got to the step's gap, or soon after, is sent it again.
+    void note_gap(const gossip::ReplayStep& step, WallTime now);
+    // Unless it confirms it: see Backlog::confirm_gaps().
+    void confirm_gaps(std::uint64_t count);
     // An earlier place of this name had to make room for another reader.
     bool was_evicted() const { return was_evicted_; }
     void set_evicted() { was_evicted_ = true; }
