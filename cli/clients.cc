@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <charconv>
 #include <cstdio>
 #include <map>
 #include <set>
@@ -145,33 +146,50 @@ void list_clients(const Globals& globals, const ClientsOptions& options) {
 
 struct UnsubscribeOptions {
     std::string name;
+    std::optional<std::string> owner;
     bool is_sure = false;
 };
 
+// A user that has been deleted has only a number.
+uid_t owner_argument(const std::string& word) {
+    if (const passwd* const entry = getpwnam(word.c_str())) return entry->pw_uid;
+    uid_t number = 0;
+    const auto [end, error] = std::from_chars(word.data(), word.data() + word.size(), number);
+    if (error != std::errc() || end != word.data() + word.size())
+        throw CLI::ValidationError("--owner", "there is no user " + printable(word));
+    return number;
+}
+
 // The daemon gives a user's number while it does not know the name.
-bool is_own_user(const std::string& user) {
-    const passwd* const entry = getpwuid(geteuid());
-    return user == std::to_string(geteuid()) || (entry != nullptr && user == entry->pw_name);
+bool is_named_user(const std::string& user, uid_t number) {
+    const passwd* const entry = getpwuid(number);
+    return user == std::to_string(number) || (entry != nullptr && user == entry->pw_name);
 }
 
 // Only a backlog is counted. Messages that still wait in the store show as a lag.
-void refuse_if_unconfirmed(Visit& visit, const std::string& name) {
+void refuse_if_unconfirmed(Visit& visit, const std::string& name, std::optional<uid_t> owner) {
     const auto reply = visit.ask<api::Clients>({{"local", true}});
     for (const api::HostClients& host : reply.hosts)
         for (const api::Client& one : host.clients) {
-            if (one.durable != name || !one.has_ended || !is_own_user(one.user)) continue;
+            if (one.durable != name || !one.has_ended) continue;
+            if (owner && !is_named_user(one.user, *owner)) continue;
             if (one.backlog == 0 && one.lag == Duration{}) continue;
-            throw Stop{kExitRefused, printable(name) + " has unconfirmed messages (at least " +
+            throw Stop{kExitRefused, printable(name) + " of the user " + printable(one.user) +
+                                         " has unconfirmed messages (at least " +
                                          std::to_string(std::max<std::uint64_t>(one.backlog, 1)) +
                                          "). To delete it with them, add --yes"};
         }
 }
 
 void delete_subscription(const Globals& globals, const UnsubscribeOptions& options) {
+    // For root the daemon finds the owner.
+    std::optional<uid_t> owner = geteuid() == 0 ? std::nullopt : std::optional(geteuid());
+    Json request{{"name", options.name}};
+    if (options.owner) request["owner"] = owner.emplace(owner_argument(*options.owner));
     Visit visit(globals);
-    if (!options.is_sure) refuse_if_unconfirmed(visit, options.name);
+    if (!options.is_sure) refuse_if_unconfirmed(visit, options.name, owner);
     // A daemon that does not know the key "name" only warns of it.
-    if (visit.ask("unsubscribe", {{"name", options.name}}).contains("warnings"))
+    if (visit.ask("unsubscribe", request).contains("warnings"))
         throw Stop{
             kExitRefused,
             "this hearsayd is too old to delete a durable subscription; upgrade and restart it"};
@@ -205,6 +223,10 @@ void add_clients(CLI::App& app, Globals& globals) {
         "unsubscribe", "Delete a durable subscription and the messages that it has not confirmed");
     removal.add_option("NAME", removed->name, "The name that was given to subscribe --follow=NAME")
         ->required();
+    removal
+        .add_option("--owner", removed->owner,
+                    "As root: delete this user's, if several users have the name")
+        ->type_name("USER");
     removal.add_flag("--yes", removed->is_sure, "Delete it even if it has unconfirmed messages");
     on_run(removal, removed,
            [&globals](const UnsubscribeOptions& chosen) { delete_subscription(globals, chosen); });

@@ -525,6 +525,10 @@ bool hearsay_client::check_deadline() {
 
 bool hearsay_client::is_news() {
     if (item.view.kind == HEARSAY_QUESTION && has_answer_limit) return check_deadline();
+    // The daemon never repeats the gap `sealed` by itself, so it does not count that.
+    if (item.view.kind == HEARSAY_GAP &&
+        hearsay::json_text(hearsay::json_member(item.line, "reason")) != "sealed")
+        following.receive_gap();
     return item.view.kind != HEARSAY_MESSAGE || !following.is_on() || following.receive(item.id);
 }
 
@@ -656,6 +660,14 @@ void hearsay_client::tell_finished(std::size_t at_least) {
         send(request);
         finished_told_at = Clock::now();
     }
+}
+
+// If this fails the gaps come again, which is no error. A daemon of 0.6.0 refuses the request.
+void hearsay_client::confirm_gaps() {
+    const auto is_gap = [](const auto& later) { return later.view.kind == HEARSAY_GAP; };
+    if (connection.fd() < 0 || !connection.is_ours() || std::ranges::any_of(ahead, is_gap)) return;
+    if (const auto count = following.take_gap_count())
+        ask_this_daemon(R"("op":"confirm","gaps":)" + std::to_string(*count));
 }
 
 hearsay_code hearsay_client::confirm_all() {

@@ -188,6 +188,7 @@ struct hearsay_client {
     bool is_job_cancelled(const std::string& id);
     // All that was given out; the daemon has it on disk then.
     hearsay_code confirm_all();
+    void confirm_gaps();
     // Of those that have come alone or in batches and were not given out. Returns the last id of
     // each line.
     std::vector<std::string> drop_messages();

@@ -345,7 +345,11 @@ hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id) {
         if (handle->work) return hearsay::client::confirm_job(handle, message_id);
         if (!handle->following.is_on())
             return handle->fail(HEARSAY_BAD_ARGUMENT, "call hearsay_follow() first");
-        if (message_id == nullptr) return handle->confirm_all();
+        if (message_id == nullptr) {
+            const hearsay_code code = handle->confirm_all();
+            if (code == HEARSAY_OK) handle->confirm_gaps();
+            return code;
+        }
         handle->following.finish(message_id);
         return HEARSAY_OK;
     });

@@ -648,8 +648,8 @@ hearsay_code hearsay_follow(hearsay_client* handle, const char* const* topics, s
                             const hearsay_follow_options* options);
 /* This message is finished, in any order; the daemon hears of it with the next hearsay_next(), or
  * in a backlog with the first one that comes 10 ms or more after it last heard. That never waits.
- * NULL: all that were given out are, and when this returns HEARSAY_OK the daemon has noted it,
- * unless the connection had ended before the call.
+ * NULL: all that were given out are, and so are the gaps. When this returns HEARSAY_OK the daemon
+ * has noted it, unless the connection had ended before the call.
  * A worker confirms each job by its id, and the daemon has noted it on return. */
 hearsay_code hearsay_confirm(hearsay_client* handle, const char* message_id);
 

@@ -22,6 +22,8 @@ class Receipts {
   constructor(save) {
     this.save = save;
     this.connection = 0;
+    this.gaps = 0; // that the program has had of this connection
+    this.gapsTold = 0;
     /** @type {Map<string, Receipt>} */
     this.given = new Map();
     /** @type {Receipt[] | undefined} The confirmations of the next request, until that is sent. */
@@ -35,6 +37,7 @@ class Receipts {
   /** Before each connection, which will not repeat what is saved by now. */
   forgetSaved() {
     this.connection++;
+    this.gaps = this.gapsTold = 0;
     for (const [id, receipt] of this.given) if (receipt.isSaved) this.given.delete(id);
   }
 
@@ -95,7 +98,10 @@ class Receipts {
   }
 
   async flush() {
-    await this.answered;
+    // If this fails the gaps come again, which is no error. A daemon of 0.6.0 refuses it.
+    const gaps = this.gapsTold < this.gaps && this.save({ gaps: this.gaps }).catch(() => {});
+    this.gapsTold = this.gaps;
+    await Promise.all([this.answered, gaps]);
     const [error] = this.unsaved.values();
     this.unsaved.clear();
     if (error) throw error;
@@ -150,6 +156,7 @@ async function subscribe(context, topics, options, confirm, onClosed) {
     try {
       for await (const { line, payloads = [] } of frames) {
         if (line.event === "gap") onGap({ reason: line.reason, messages: line.messages });
+        if (line.event === "gap" && line.reason !== "sealed" && name !== undefined) receipts.gaps++;
         if (line.event !== "messages") continue;
         for (const message of messagesOf(line, payloads, withConfirm)) {
           if (stream.life.signal.aborted) break;

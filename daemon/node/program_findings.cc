@@ -76,7 +76,7 @@ Finding program_finding(std::string_view code, const api::Client& client) {
                     !has_lost_work(client)};
     if (client.problem == "absent")
         finding.commands.push_back("hearsay unsubscribe " + client.durable +
-                                   "   # as that user, to delete it");
+                                   "   # as that user or root, to delete it");
     return finding;
 }
 

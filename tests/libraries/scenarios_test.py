@@ -393,6 +393,23 @@ class Scenarios(Hosts):
         self.assertEqual(got, [topic for topic in burst if topic in got])
         eventually(program.has_reported_loss, "the loss to be reported")
 
+    def test_confirmed_gap_is_not_reported_again(self):
+        self.begin("t/* durable").kill()
+        self.publish("t/first")
+        self.publisher.publish("t/expired", b"", lifetime=1)
+        with Api(self.host.path, timeout=PATIENCE) as api:
+            eventually(lambda: any(one["dropped"] for one in api.call("clients", local=True)["hosts"][0]["clients"]),
+                       "the message to expire")
+        program = self.subscribed("t/* durable")
+        self.assertEqual(program.topics(1), ["t/first"])
+        eventually(lambda: program("cancel") == "cancelled" and program.has_reported_loss(), "the gap")
+        self.assertEqual(program("confirm"), "ok")
+        program.kill()
+        self.publish("t/last")
+        program = self.subscribed("t/* durable")
+        self.assertEqual(program.topics(1), ["t/last"])
+        self.assertFalse(program.has_reported_loss(), program.log)
+
     def test_refusal_has_a_code_and_the_client_goes_on(self):
         first = self.begin("t/* durable")
         second = Program(self, self.host)

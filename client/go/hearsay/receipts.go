@@ -21,6 +21,8 @@ type receipts struct {
 	underWay   int              // confirmations without a reply, with the unsent ones
 	idle       chan struct{}    // closed when underWay returns to 0
 	unsaved    map[string]error // failed confirmations since the last flush
+	gaps       int              // that the program has had of this connection
+	gapsTold   int
 }
 
 type receipt struct {
@@ -41,6 +43,7 @@ func (r *receipts) forgetSaved() {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.connection++
+	r.gaps, r.gapsTold = 0, 0
 	for id, known := range r.given {
 		if known.saved {
 			delete(r.given, id)
@@ -147,10 +150,21 @@ func (r *receipts) noteResult(known *receipt, err error) {
 	}
 }
 
+func (r *receipts) noteGap() {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	r.gaps++
+}
+
 func (r *receipts) flush(ctx context.Context) error {
 	r.mutex.Lock()
-	idle := r.idle
+	idle, gaps, told := r.idle, r.gaps, r.gapsTold
+	r.gapsTold = gaps
 	r.mutex.Unlock()
+	if told < gaps {
+		// If this fails the gaps come again, which is no error. A daemon of 0.6.0 refuses it.
+		_ = r.client.Call(ctx, "confirm", request{"gaps": gaps, "name": r.name}, nil)
+	}
 	select {
 	case <-idle:
 	case <-ctx.Done():

@@ -108,6 +108,9 @@ func (s *Subscription) Next(ctx context.Context) (*Message, error) {
 			return message, err
 		}
 		s.stream.client.reportGap(*gap, s.options.OnGap, "messages of "+strings.Join(s.topics, ", "))
+		if s.receipts != nil && gap.Reason != "sealed" {
+			s.receipts.noteGap()
+		}
 	}
 }
 

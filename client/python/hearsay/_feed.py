@@ -103,7 +103,9 @@ class _Feed(Generic[_Item]):
             # Those too: the daemon may not read them any more if the subscription ends now.
             earlier = self._followed.under_way()
             requests = earlier + self._followed.take_finished(math.inf)
-        replies = _ask_all(self._path, requests, self._timeout) if requests else {}
+            gaps = self._followed.take_gaps()
+        replies = _ask_all(self._path, requests + gaps, self._timeout) if requests or gaps else {}
+        replies.pop("gaps", None)  # a daemon of 0.6.0 refuses it, and the gaps then come again
         own = [replies[request["id"]] for request in requests[len(earlier):]]
         with self._lock:
             for reply in own:
@@ -207,6 +209,8 @@ class _Feed(Generic[_Item]):
     def _note_missing(self, missing: _Missing) -> None:
         if missing.gaps:
             self.gaps += missing.gaps
+            if self._followed is not None and missing.reason != "sealed":
+                self._followed.receive_gap()
             reads_only_new = "since" not in self._request and self._followed is None
             if (reads_only_new and missing.reason == "dropped"
                     or self._has_overflowed and missing.reason in ("dropped", "unknown_id")):

@@ -30,6 +30,7 @@ class _Followed:
         self._untold = 0  # how many of those are finished, at most
         self._asked: dict[str, tuple[dict[str, Any], list[str]]] = {}  # under way, by their ids
         self._requests = 0
+        self._gaps = self._gaps_told = 0  # of this connection
         self._asked_at = 0.0
         self._in_hand: dict[Any, list[str]] = {}  # of each thread or task
         self._last_task: Any = None  # that has asked, until it has ended
@@ -39,6 +40,7 @@ class _Followed:
         """The daemon sends again what it does not know to be finished."""
         self._received.clear()
         self._asked.clear()
+        self._gaps = self._gaps_told = 0
         oldest = time.monotonic() - _LIFETIME_MAX
         self._given = {message: known for message, known in self._given.items()
                        if not known[0] or known[1] > oldest}
@@ -54,6 +56,14 @@ class _Followed:
             _log.warning("%d messages of %s are not finished, and no more come until they are or "
                          "this program is started again", _UNFINISHED_MAX, self.name)
         return True
+
+    def receive_gap(self) -> None:
+        self._gaps += 1
+
+    def take_gaps(self) -> list[dict[str, Any]]:
+        """The request that confirms the gaps, if one has come since the last call."""
+        told, self._gaps_told = self._gaps_told, self._gaps
+        return [{"op": "confirm", "id": "gaps", "gaps": self._gaps, "name": self.name}] if told < self._gaps else []
 
     def hand(self, message: str, who: Any) -> None:
         if not isinstance(who, int):

@@ -77,6 +77,8 @@ const std::vector<std::string>& SubscriberConnection::uncovered() {
 
 void SubscriberConnection::unsubscribe(const UnsubscribeRequest& request) {
     if (request.name) return remove_name(request);
+    if (request.owner)
+        return output().reply_error(request, {"bad_request", R"("owner" needs a "name")"});
     subscriber_.unsubscribe(request.topics);
     uncovered_by_.reset();
     output().reply_result(request);
@@ -95,16 +97,41 @@ void SubscriberConnection::remove_name(const UnsubscribeRequest& request) {
     if (request.topics)
         return output().reply_error(request,
                                     {"bad_request", R"(give "topics" or "name", and not both)"});
+    uid_t owner = 0;
+    if (const auto error = find_owner(request, owner)) return output().reply_error(request, *error);
     const Reply reply = defer_reply(request);
     const auto on_saved = [reply](const std::string& problem) {
         reply(problem.empty() ? std::nullopt : std::optional(unsaved_error(problem)));
     };
-    if (const auto error = feed_.remove_name({program_.user(), *request.name}, on_saved))
-        reply(error);
+    if (const auto error = feed_.remove_name({owner, *request.name}, on_saved)) reply(error);
+}
+
+// Backlogs take the host's disk, so root may delete any. A name of its own comes first.
+std::optional<ApiError> SubscriberConnection::find_owner(const UnsubscribeRequest& request,
+                                                         uid_t& owner) {
+    owner = program_.user();
+    if (owner != 0 && request.owner.value_or(owner) != owner)
+        return ApiError{"forbidden", "only root may delete another user's durable subscription"};
+    if (owner != 0) return std::nullopt;
+    std::vector<uid_t> owners;  // ascending
+    feed_.readers().for_each_named([&](const ReaderName& one, const NamedReader&) {
+        if (one.second == request.name && one.first == request.owner.value_or(one.first))
+            owners.push_back(one.first);
+    });
+    if (owners.empty())
+        return ApiError{"no_such_subscription",
+                        std::string(request.owner ? "that user has" : "there is") +
+                            " no durable subscription of that name on this host"};
+    owner = owners.front();
+    if (owner == 0 || owners.size() == 1) return std::nullopt;
+    std::string text = "several users have a durable subscription of that name; give its owner:";
+    for (const uid_t one : owners) text.append(" ").append(std::to_string(one));
+    return ApiError{"bad_request", text};
 }
 
 // The reply waits until the last of the messages is on disk.
 void SubscriberConnection::confirm(const ConfirmRequest& request) {
+    if (request.gaps) return confirm_gaps(request);
     const JobsRequest& ids = request.ids;
     if (ids.message.has_value() == ids.messages.has_value() ||
         (ids.messages && ids.messages->size() > kApiMessagesPerPublishMax))
@@ -142,6 +169,23 @@ void SubscriberConnection::confirm(const ConfirmRequest& request) {
             outcome->error = std::move(error);
     }
     on_saved("");
+}
+
+void SubscriberConnection::confirm_gaps(const ConfirmRequest& request) {
+    if (request.ids.message || request.ids.messages)
+        return output().reply_error(request,
+                                    {"bad_request", R"(give "message" or "gaps", and not both)"});
+    NamedReader* const reader =
+        feed_.readers().find(program_.user(), request.name.value_or(program_.reading().durable));
+    if (reader == nullptr)
+        return output().reply_error(
+            request, {"bad_request", R"("gaps" needs a durable subscription, or its "name")"});
+    reader->confirm_gaps(request.gaps.value_or(0));
+    const Reply reply = defer_reply(request);
+    feed_.confirmations().add(feed_.after_backlogs([reply](const std::string& problem) {
+        problem.empty() ? reply(std::nullopt) : reply(error_of(refusals::kCannotWriteState));
+    }));
+    feed_.confirmations().urge_saving();
 }
 // NOLINTEND(clang-analyzer-cplusplus.NewDeleteLeaks)
 

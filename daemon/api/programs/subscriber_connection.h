@@ -34,6 +34,7 @@ struct SubscribeRequest : TypedRequest {
 struct UnsubscribeRequest : TypedRequest {
     List topics = list("topics");
     Text name = text("name");
+    Number owner = number("owner");
 };
 struct JobsRequest : TypedRequest {
     Text message = text("message");
@@ -43,6 +44,7 @@ struct ConfirmRequest : TypedRequest {
     JobsRequest ids{*this};
     Text name = text("name");
     bool alone = flag("alone");
+    Number gaps = number("gaps");
 };
 
 // Sets the batching that a `subscribe` asks for, and returns its reply with all warnings.
@@ -81,6 +83,8 @@ private:
     using Reply = std::function<void(const std::optional<ApiError>&)>;
     Reply defer_reply(const TypedRequest& request);
     void remove_name(const UnsubscribeRequest& request);
+    std::optional<ApiError> find_owner(const UnsubscribeRequest& request, uid_t& owner);
+    void confirm_gaps(const ConfirmRequest& request);
 
     Feed& feed_;
     const NodePort& node_;

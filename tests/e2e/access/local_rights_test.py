@@ -66,6 +66,24 @@ class Rights(Case):
         self.assertIsNotNone(call_as("ann", alpha, "kept", payloads=True)["kept"][0]["payload_base64"])
         self.assertRegex(alpha.log, r"audit: user=_hearsay-files uid=61004 pid=\d+ op=network.token result=forbidden")
 
+    def test_only_root_deletes_the_durable_subscription_of_another_user(self):
+        alpha, = self.network_of("alpha")
+        for user in ("ann", "bob"):
+            call_as(user, alpha, "subscribe", topics=["orders"], name="billing")
+        eventually(lambda: alpha.call("status")["api"]["subscribers"] == 0, "the end of the subscribers")
+        self.assert_forbidden("ann", alpha, "unsubscribe", name="billing", owner=ACCOUNTS["bob"])
+        self.assertIn("give its owner: 61001 61002", alpha.command("unsubscribe", "billing").stderr)
+        self.assertIn("no user eve", alpha.command("unsubscribe", "billing", "--owner", "eve").stderr)
+        self.assertEqual(alpha.command("unsubscribe", "billing", "--owner", "ann").returncode, 0)
+        with self.assertRaisesRegex(Refused, "no durable subscription"):
+            call_as("ann", alpha, "unsubscribe", name="billing")
+        alpha.call("publish", b"1", topic="orders")
+        eventually(lambda: any(one.get("lag") for one in alpha.call("clients", local=True)["hosts"][0]["clients"]),
+                   "the message to wait")
+        self.assertIn("has unconfirmed messages", alpha.command("unsubscribe", "billing").stderr)
+        self.assertEqual(alpha.command("unsubscribe", "billing", "--yes").returncode, 0)
+        self.assertIn("no durable subscription", alpha.command("unsubscribe", "billing").stderr)
+
     def test_all_replies_show_a_jobs_error_to_the_same_accounts(self):
         alpha, = self.network_of("alpha")
         self.addCleanup(Worker(alpha, fail, attempts=1).stop)

@@ -85,6 +85,26 @@ class Backlog(BacklogCase):
         self.assertIn("exceeded api.backlog", a.command("check").stdout)
         self.assertEqual(self.read_numbers(self.subscribe(a), 19), ([17, 18, 19], [("dropped", 17)]))
 
+    def test_a_gap_is_told_once_to_a_command_that_ends_in_order(self):
+        a, = self.network_of("alpha", config=SHORT_LIFETIME)
+        self.leave(a, self.subscribe(a))
+        words = ["subscribe", "orders/*", "--follow=billing", "--timeout", "1s"]
+        for is_in_backlog in (False, True):
+            a.call("publish", b"0", topic="orders/new", lifetime=1)
+            eventually(lambda: listed(a).get("dropped") == 1, "the message to expire")
+            if is_in_backlog:
+                a.stop()
+                a.start()
+            # A program that confirms nothing, or other gaps than it was sent, may not have read it.
+            api = self.subscribe(a)
+            api.next_event("gap")
+            api.call("confirm", gaps=2)
+            self.leave(a, api)
+            self.assertEqual([a.command(*words).returncode for _ in range(2)], [1, 0])
+            a.stop()
+            a.start()
+            self.assertEqual(a.command(*words).returncode, 0)
+
     def test_unsubscribe_deletes_a_name_with_its_backlog(self):
         a = self.away(5)
         api = self.subscribe(a)
