@@ -44,6 +44,7 @@ std::optional<Instant> Messaging::next_deadline() const {
 
 void Messaging::end_turn() {
     if (feed_.take_patterns_changed()) tell_patterns();
+    feed_.close_starts();
     const auto leaving = node_.take_leaving(feed_.backlogs().is_needed() || groups_.has_any());
     feed_.backlogs().end_turn(leaving);
     groups_.hold_needed(leaving);
@@ -61,7 +62,6 @@ void Messaging::tell_patterns() {
 
 void Messaging::keep_house() {
     feed_.note_patterns_changed();  // the place of a named reader may have expired
-    feed_.follow_clock();
     feed_.backlogs().keep_house();
     groups_.forget_unused();
     queues_.look_again();

@@ -185,6 +185,20 @@ gossip::ReplayStep Node::replay(gossip::Cursor& cursor, const gossip::ReplayFilt
     return parts_->engine->replay(cursor, filter, looks);
 }
 
+gossip::Cut Node::lower_cut(const gossip::ReplayStart& from, bool is_shared) const {
+    return parts_->engine ? parts_->engine->lower_cut(from, is_shared, Loop::both())
+                          : gossip::Cut{};
+}
+
+bool Node::close_start(gossip::Start& start) const {
+    start.waits = false;
+    return parts_->engine && parts_->engine->close_start(start, Loop::both());
+}
+
+Duration Node::age_of(WallTime date) const {
+    return parts_->engine ? parts_->engine->age_of(date, Loop::both()) : Duration{};
+}
+
 gossip::ReplayState Node::state_of(const gossip::Cursor& cursor) const {
     return parts_->engine ? parts_->engine->state_of(cursor) : gossip::ReplayState::end;
 }

@@ -82,6 +82,9 @@ public:
     gossip::Cursor begin_replay(const gossip::ReplayStart& start) const override;
     gossip::ReplayStep replay(gossip::Cursor& cursor, const gossip::ReplayFilter& filter,
                               std::size_t& looks) const override;
+    gossip::Cut lower_cut(const gossip::ReplayStart& from, bool is_shared) const override;
+    bool close_start(gossip::Start& start) const override;
+    Duration age_of(WallTime date) const override;
     gossip::ReplayState state_of(const gossip::Cursor& cursor) const override;
     std::optional<std::span<const gossip::Delivery>> replay_batch(
         const gossip::Position& position) const override;

@@ -4,6 +4,7 @@
 #include "base/insist.h"
 #include "daemon/gossip/engine/parts.h"
 #include "daemon/gossip/engine/saved_progress.h"
+#include "daemon/gossip/messages/delivery/start_closing.h"
 #include "daemon/gossip/overlay/ways.h"
 #include "daemon/gossip/types/sealed.h"
 #include "wire/signed_bytes.h"
@@ -353,6 +354,19 @@ std::optional<std::span<const Delivery>> Engine::replay_batch(const Position& po
 
 bool Engine::has_batch(const Position& position) const {
     return parts_->deliverer.history().entry_at(position) != nullptr;
+}
+
+Cut Engine::lower_cut(const ReplayStart& from, bool is_shared, Now now) const {
+    return parts_->deliverer.history().lower_cut(from, is_shared, now.monotonic);
+}
+
+bool Engine::close_start(Start& start, Now now) const {
+    return gossip::close_start(start, parts_->core, parts_->links, parts_->streams.progress(),
+                               parts_->kept.shelf(), now);
+}
+
+Duration Engine::age_of(WallTime date, Now now) const {
+    return age_by_fastest_clock(date, parts_->core, parts_->links, now);
 }
 
 LeavingBatches Engine::take_leaving(bool retains) {

@@ -188,6 +188,13 @@ public:
     // they are still allowed. nullopt: it has left the store.
     std::optional<std::span<const Delivery>> replay_batch(const Position& position) const;
     bool has_batch(const Position& position) const;
+    // Returns the lower cut of a Start: what this host had before the place of that cursor.
+    Cut lower_cut(const ReplayStart& from, bool is_shared, Now now) const;
+    // Closes an open start if this host has caught up and its clock is accepted, and returns
+    // whether it has. Otherwise it only sets Start::waits.
+    bool close_start(Start& start, Now now) const;
+    // Returns the age of that date by the fastest clock among this host and its neighbours.
+    Duration age_of(WallTime date, Now now) const;
     // The batches that have left the store since the last call, if that has asked to retain them.
     LeavingBatches take_leaving(bool retains);
     // How much of the last `since` a reader that begins now gets whole, of the topics that it may

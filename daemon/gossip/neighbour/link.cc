@@ -262,6 +262,7 @@ void Link::handle_heartbeat(const wire::Heartbeat& heartbeat, Now now) {
     const std::int64_t least_ms =
         static_cast<std::int64_t>(std::min(heartbeat.wall_ms, kWallMsMax)) -
         static_cast<std::int64_t>(now.wall.ms);
+    clock_measured_ = now;
     // A long round trip is a queue, which may be all in one direction. It only bounds the offset.
     clock_offset_ms_ = one_way <= kOneWayEvenMax
                            ? least_ms + one_way / 1ms

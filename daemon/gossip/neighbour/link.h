@@ -227,6 +227,10 @@ public:
     // The part of it that packets spend in queues on the way.
     Duration queueing_delay() const { return round_trip_.smoothed() - round_trip_.least(); }
     std::optional<std::int64_t> clock_offset_ms() const { return clock_offset_ms_; }
+    // The same, corrected for a step of this host's clock since it was measured. 0: it is unknown.
+    std::int64_t clock_offset_ms_at(Now now) const {
+        return clock_offset_ms_ ? *clock_offset_ms_ - clock_step_ms(clock_measured_, now) : 0;
+    }
     // The clock of the neighbour's heartbeats shows at least this, since the last one took some
     // time to arrive. Empty: none has come yet.
     std::optional<std::uint64_t> least_peer_clock_us(Instant now) const {
@@ -366,6 +370,7 @@ private:
     std::optional<wire::Heartbeat> last_heartbeat_;
     Instant last_heartbeat_at_;
     std::optional<std::int64_t> clock_offset_ms_;
+    Now clock_measured_;
     std::optional<Duration> echo_time_;
     Instant echoed_at_{};
     Instant reading_since_;           // what is read here: since the newest session, or a change

@@ -134,12 +134,6 @@ bool Progress::is_new(const crypto::NodeId& publisher, Instant now) const {
     return !has_heard_heads_ || was_joining(now) || !has_met(publisher, now);
 }
 
-bool Progress::predates_start(const StreamKey& key, std::uint64_t seq) const {
-    const Entry* const entry = find(key);
-    return entry != nullptr &&
-           seq <= std::min(entry->start_, std::max(entry->excused_to, entry->offline_to));
-}
-
 std::uint64_t Progress::route_start(const StreamKey& key, Instant now) const {
     const auto start = route_starts_.find(key);
     const bool is_stated = start != route_starts_.end();

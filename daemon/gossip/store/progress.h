@@ -127,8 +127,6 @@ public:
     Instant covered_since(Instant now) const {
         return has_history_ ? Instant::min() : began_at(now);
     }
-    // Whether a neighbour has dated that number before began_at().
-    bool predates_start(const StreamKey& key, std::uint64_t seq) const;
     // Whether ages may still raise the start of that publisher's streams.
     bool is_new(const crypto::NodeId& publisher, Instant now) const;
     // A route's start also depends on when its readers began here. Higher numbers are for all of

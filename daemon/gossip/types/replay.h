@@ -9,11 +9,14 @@
 #include <string_view>
 
 #include "daemon/gossip/types/batch_place.h"
-#include "daemon/gossip/types/cut.h"
+#include "daemon/gossip/types/outputs.h"
 
 // Reading what this node has delivered from its chunk store: for applications that were away, that
 // read slowly, or that want order. It changes nothing of what the engine does.
 namespace hearsay::gossip {
+
+struct Cut;
+struct Start;
 
 // Where a reader begins; with neither, behind everything delivered so far.
 // With both, `since` says which kept messages follow if `after` is not known: else an hour's.
@@ -28,7 +31,6 @@ struct ReplayStart {
     // their old places, so this is only for a reader that keeps a record of what it has had.
     bool takes_late = false;
     bool ends_now = false;  // it reads only what has been delivered so far
-    bool notes_present = false;  // see Cursor::present()
 };
 
 // Why something may be missing.
@@ -120,8 +122,6 @@ public:
     Cursor(const ReplayStart& start, Instant now);
 
     const Position& position() const { return position_; }
-    // Where the streams stood when it began, if ReplayStart::notes_present has asked for that.
-    const Present& present() const { return present_; }
     // Whether the reader has yet to come to this batch, or has to come back for it.
     bool lacks(const Position& batch) const;
     // The reader has had no room for the messages of the last step from this one on.
@@ -142,7 +142,8 @@ private:
     void move_back(const Position& to);
 
     Position position_;  // of the next message
-    Present present_;
+    // Of an ordered reader whose id was still held back: it has had what arrived before this place.
+    Position arrived_from_;
     bool in_order_ = false;
     bool takes_late_ = false;
     std::uint64_t end_ = UINT64_MAX;
@@ -168,7 +169,7 @@ private:
 
 enum class ReplayState : std::uint8_t {
     readable,  // a step would move the cursor
-    waiting,   // its last step has found that a batch which comes first is being fetched
+    waiting,   // for a batch that comes first and is being fetched, or for its Start to close
     end,
 };
 
@@ -180,8 +181,8 @@ struct ReplayStep {
     Position batch{};
     bool follows_open = false;   // see ReplayBatch
     bool may_repeat = false;     // for this reader; the messages say so too
-    bool predates_join = false;  // its number may have existed when this host found its network
-    bool predates_start = false;  // its number is known to be older than this process or its join
+    bool is_history = false;     // the messages are older than ReplayFilter::start
+    bool is_history_by_date = false;  // only a date that may be wrong says so
     // For an ordered reader: the first batch that this host has passed on though it follows this
     // one, if any, and whether the reader gets this one ahead of its position.
     Position overtaken_at{};
@@ -224,6 +225,8 @@ struct ReplayFilter {
     std::function<bool(const MessageId& message)> has_finished_message{};
     // Of a LeavingBatch that has expired, and which somebody holds. If not, it counts as gone.
     std::function<bool(const crypto::Uid& batch)> takes_expired{};
+    // Where it has begun. Older messages come too, in steps that say so.
+    const Start* start = nullptr;
     // It reads for several readers, so it also gets the gaps that only some of them have asked for.
     bool stands_for_others = false;
 };

@@ -17,7 +17,7 @@ gossip::Cursor place_of_absent(const NamedReader& reader, const Feed& feed) {
     if (auto cursor = reader.first_unfinished()) return std::move(*cursor);
     const NamedReader::Saved& saved = reader.saved();
     return feed.node().begin_replay({.after = saved.last,
-                                     .since = time_since(saved.began, feed.now().wall),
+                                     .since = time_since(saved.start.best_date(), feed.now().wall),
                                      .in_order = saved.in_order,
                                      .is_resuming = true});
 }
@@ -32,13 +32,13 @@ gossip::ReplayFilter filter_of_absent(const NamedReader& reader) {
     filter.wants_topic = [reads](std::string_view topic) { return reads(topic, glob_matches); };
     filter.may_want = [reads](std::string_view pattern) { return reads(pattern, globs_overlap); };
     filter.wants_message = [&reader](const gossip::Delivery& message) {
-        const bool is_older = message.may_repeat && message.created < reader.saved().began;
-        return !is_older && !reader.has_finished(message);
+        return !reader.has_finished(message);
     };
     filter.has_finished = [&reader](const gossip::ReplayBatch& batch) {
         return reader.has_finished(batch);
     };
     filter.has_finished_ahead = std::bind_front(&NamedReader::has_finished_ahead, &reader);
+    filter.start = &reader.saved().start;
     return filter;
 }
 
@@ -52,7 +52,7 @@ bool look_ahead(NamedReader& reader, const Feed& feed, std::size_t looks, Absent
     do {
         step = feed.node().replay(cursor, filter, looks);
         if (step.gap.reason != gossip::ReplayGap::never_came) expired += step.gap.missed;
-    } while (step.gap && step.messages.empty());
+    } while (step.messages.empty() ? static_cast<bool>(step.gap) : step.is_history);
     found.expired = expired;
     if (step.messages.empty()) return expired > 0;
     const gossip::Delivery& first = step.messages.front();

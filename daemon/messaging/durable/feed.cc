@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "daemon/messaging/durable/beginning.h"
 #include "daemon/messaging/durable/subscriber.h"
 
 namespace hearsay::host {
@@ -61,10 +60,10 @@ OnSaved Feed::after_backlogs(OnSaved on_saved) {
     };
 }
 
-void Feed::follow_clock() {
-    std::optional<gossip::Snapshot> hosts;
-    readers_.for_each([&](NamedReader& reader) {
-        if (redate_beginning(reader, node_, hosts, now())) confirmations().urge_saving();
+void Feed::close_starts() {
+    readers_.for_each_named([&](const ReaderName&, NamedReader& reader) {
+        gossip::Start& start = reader.saved().start;
+        if (start.is_open() && node_.close_start(start)) confirmations().urge_saving();
     });
 }
 
@@ -75,8 +74,6 @@ std::optional<Instant> Feed::save_due() const {
 }
 
 Bytes Feed::begin_saving() {
-    // Not with each urgent save, as it may take a snapshot.
-    if (now().monotonic >= saved_at_ + NamedReaders::kSaveInterval) follow_clock();
     saved_at_ = now().monotonic;
     confirmations().begin_saving();
     return readers_.encode(now().wall);

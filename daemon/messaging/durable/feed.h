@@ -51,8 +51,8 @@ public:
     void remove_follower() { --follower_count_; }
     std::size_t follower_count() const { return follower_count_; }
 
-    // To be called every few seconds: see redate_beginning().
-    void follow_clock();
+    // To be called in each turn, so that the starts of new names close as soon as they can.
+    void close_starts();
 
     bool decode(ByteView content) override { return readers_.decode(content, now().wall); }
     void note_loss() override { readers_.note_loss(now().wall); }

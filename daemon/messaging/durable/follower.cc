@@ -5,7 +5,6 @@
 
 #include "api/clients.h"
 #include "api/names.h"
-#include "daemon/messaging/durable/beginning.h"
 
 namespace hearsay::host {
 namespace {
@@ -19,33 +18,6 @@ constexpr Duration kAllThereIs = std::chrono::milliseconds(gossip::KeptMessage::
 
 Duration age_of(WallTime time, Now now) {
     return std::chrono::milliseconds(now.wall.ms - std::min(time, now.wall).ms);
-}
-
-// After a crash the neighbours bring back what is older than the reader, too. Above the name's
-// own numbers, only what is older than this process can be left out. Its date then says whether
-// `since` reaches it.
-// `hosts` is filled when it is first needed.
-bool is_older_than_name(const NamedReader& reader, const gossip::ReplayStep& step,
-                        const NodePort& node, std::optional<gossip::Snapshot>& hosts, Now now) {
-    if (step.messages.empty()) return false;
-    const gossip::Delivery& first = step.messages.front();
-    if (!first.may_repeat) return false;
-    if (const std::optional<bool> follows = follows_beginning(reader.saved(), node, first);
-        follows.has_value())
-        return !*follows;
-    // The saved date follows a clock that has been set back only with the next save.
-    WallTime began = reader.saved().began;
-    if (reader.began_at) {
-        const auto age_ms = static_cast<std::uint64_t>(
-            (now.monotonic - reader.began_at->monotonic) / std::chrono::milliseconds(1));
-        began.ms = std::min(began.ms, now.wall.ms - std::min(now.wall.ms, age_ms));
-    }
-    // The filter has judged by its age what this host was spared.
-    if (!step.predates_start || first.spared_at != Instant::max() || first.created >= began)
-        return false;
-    if (!hosts) hosts = node.snapshot();
-    return std::chrono::milliseconds(began.ms - first.created.ms) >
-           clock_lag_of(first.publisher, *hosts);
 }
 
 void note_step_skipped(NamedReader& reader, const gossip::ReplayStep& step) {
@@ -84,38 +56,16 @@ std::optional<ApiError> refuse_dropping(const NamedReader& reader, const std::st
 }  // namespace
 
 // What a name had finished when it resumed.
-//
-// A name's beginning is saved by the wall clock, which may be behind after a boot. So a fetched
-// message that seems older still counts as new if its number or its publisher's clock says so.
 class ResumedPlace {
 public:
-    ResumedPlace(const NamedReader& reader, const NodePort& node, Now now)
-        : reader_(reader),
-          node_(node),
-          began_(reader.saved().began),
-          now_(now),
-          last_confirmed_(reader.last_confirmed()) {
-        for (const std::string& pattern : reader.patterns) former_topics_.add(pattern);
+    explicit ResumedPlace(const NamedReader& reader) : last_confirmed_(reader.last_confirmed()) {
         for (const auto& [name, stream] : reader.saved().streams) {
-            if (stream.finished.all().empty() || marks_beginning(name)) continue;
+            if (stream.finished.all().empty() || (name.epoch & NamedReader::kConfirmedEpoch) != 0)
+                continue;
             last_finished_[name] = stream.finished.all().back();
             std::uint64_t& last_run = last_runs_[name.publisher];
             last_run = std::max(last_run, wire::run_of(name.epoch));
         }
-    }
-
-    bool precedes(const gossip::Delivery& message, const TopicPatterns& topics) const {
-        if (former_topics_.match(message.topic) &&
-            follows_beginning_on_route(reader_.saved(), node_, message))
-            return true;
-        const auto finished = last_finished_.find({message.publisher, message.epoch});
-        if (wire::route_of(message.epoch) != 0 && finished != last_finished_.end() &&
-            message.seq > finished->second.last)
-            return true;
-        const Instant created = message.created > now_.wall
-                                    ? Instant::max()
-                                    : now_.monotonic - age_of(message.created, now_);
-        return message.created >= began_ && topics.match(message.topic, created);
     }
 
     // After a crash only the reader's own record says what it has had. Otherwise the host's order
@@ -138,11 +88,6 @@ public:
     }
 
 private:
-    const NamedReader& reader_;
-    const NodePort& node_;
-    TopicPatterns former_topics_;
-    WallTime began_;
-    Now now_;
     std::map<NamedReader::StreamName, gossip::BatchPlace> last_confirmed_;
     std::map<NamedReader::StreamName, NumberRanges::Range> last_finished_;
     std::map<crypto::NodeId, std::uint64_t> last_runs_;  // of each publisher among those
@@ -188,8 +133,7 @@ void Follower::open(const FollowOptions& options) {
     is_resumed_ = named_ != nullptr && !is_unsaved_;
     replay_end_ = feed_.node().begin_replay({.in_order = start.in_order}).position();
     cursor_ = named_ == nullptr ? feed_.node().begin_replay(start) : find_place(options);
-    resumed_ =
-        is_resumed_ ? std::make_shared<ResumedPlace>(*named_, feed_.node(), feed_.now()) : nullptr;
+    resumed_ = is_resumed_ ? std::make_shared<ResumedPlace>(*named_) : nullptr;
     start_ = start.since || start.after || is_resumed_ ? gossip::Position() : cursor_->position();
     filter_ = make_filter();
     if (start.in_order)
@@ -209,11 +153,22 @@ Instant Follower::beginning_of(const std::string& pattern, const FollowOptions& 
     const Now now = feed_.now();
     if (options.start.after && !is_resumed_) return stated_beginning(options);
     if (!options.name) return now.monotonic - options.start.since.value_or(Duration::zero());
-    // This clock is behind the one that has dated the name, so the name is older than it seems.
-    if (is_resumed_ && named_->saved().began > now.wall)
-        return now.monotonic - feed_.node().config().flood.clock_skew_max;
-    const bool is_added = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
-    return now.monotonic - age_of(is_added ? named_->saved().used : named_->saved().began, now);
+    if (!is_resumed_) return named_->saved().start.began;
+    // For the patterns that a name has had before, its start decides.
+    return std::ranges::count(named_->patterns, pattern) > 0
+               ? Instant::min()
+               : now.monotonic - age_of(named_->saved().used, now);
+}
+
+// Returns how far back a name has to look for its messages. Its start decides which of them count.
+Duration Follower::age_of_name() const {
+    const gossip::Start& start = named_->saved().start;
+    const Now now = feed_.now();
+    if (start.began != Instant::max()) return now.monotonic - start.began;
+    // The name is older than this daemon, so a date in the future shows a clock that is behind.
+    return std::max(start.date > now.wall ? feed_.node().config().flood.clock_skew_max
+                                          : age_of(start.date, now),
+                    now.monotonic - feed_.node().identity().started);
 }
 
 // A message's id says nothing of when its reader began, so the reader may say it. A wrong beginning
@@ -235,7 +190,8 @@ void Follower::look_back(const std::vector<std::string>& patterns, const FollowO
         gossip::ReplayStart from = start;
         if (!start.after || is_resumed_) {
             from.after.reset();
-            from.since = now - beginning_of(pattern, options);
+            const Instant began = beginning_of(pattern, options);
+            from.since = began == Instant::min() ? age_of_name() : now - began;
             from.is_resuming = is_resumed_ && std::ranges::count(named_->patterns, pattern) == 0;
         }
         if (feed_.node().look_back({&pattern, 1}, from))
@@ -258,7 +214,6 @@ void Follower::when_placed(OnSaved on_placed) {
 gossip::Cursor Follower::find_place(const FollowOptions& options) {
     gossip::ReplayStart start = options.start;
     start.takes_late = true;
-    const Now now = feed_.now();
     NamedReader::Saved& saved = named_->saved();
     if (options.keep) saved.keep = std::clamp(*options.keep, Duration::zero(), NamedReaders::kKeep);
     const bool is_new = named_->is_new();
@@ -268,14 +223,9 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
     gossip::Gap gap;
     if (!is_new) {
         start.after = last;
-        start.since = age_of(saved.began, now);
-        // Without a cursor it is older than this daemon, whatever the clock says.
-        if (!changes_order)
-            start.since = std::max(*start.since, now.monotonic - feed_.node().identity().started);
-        // A clock that has been set back since has dated later messages before the name.
-        if (saved.began > now.wall) *start.since += feed_.node().config().flood.clock_skew_max;
+        start.since = age_of_name();
         start.is_resuming = true;
-    } else if (feed_.readers().may_have_lost(saved.keep, now.wall)) {
+    } else if (feed_.readers().may_have_lost(saved.keep, feed_.now().wall)) {
         // It may have had a place, and nothing says where.
         start.after.reset();
         start.since = kAllThereIs;
@@ -283,12 +233,7 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
     } else if (named_->was_evicted()) {
         gap.reason = gossip::ReplayGap::dropped;
     }
-    if (is_new) record_beginning(saved, feed_.node(), start, now.wall);
-    if (is_new && start.since)
-        saved.began.ms -=
-            std::min(saved.began.ms,
-                     static_cast<std::uint64_t>(*start.since / std::chrono::milliseconds(1)));
-    if (is_new) named_->began_at = Now{now.monotonic - age_of(saved.began, now), saved.began};
+    if (is_new) begin_name(start);
     gossip::Cursor cursor = feed_.node().begin_replay(start);
     // In the other order, what it has yet to read may stand before its last message.
     if (!is_new && changes_order)
@@ -296,6 +241,19 @@ gossip::Cursor Follower::find_place(const FollowOptions& options) {
             feed_.node().begin_replay({.since = start.since, .in_order = start.in_order}));
     cursor.add_gap(gap);
     return cursor;
+}
+
+void Follower::begin_name(const gossip::ReplayStart& from) {
+    const Now now = feed_.now();
+    const Duration since = std::min(from.since.value_or(Duration{}), kAllThereIs);
+    const auto since_ms = static_cast<std::uint64_t>(since / std::chrono::milliseconds(1));
+    gossip::Start& start = named_->saved().start;
+    start = {.lower = feed_.node().lower_cut(from, false),
+             .began = now.monotonic - since,
+             .opened = {now.wall.ms - std::min(since_ms, now.wall.ms)}};
+    // An id has no date, so only the lower cut withholds anything.
+    if (from.after) start.merge({.upper = gossip::Cut{}, .date = start.opened});
+    if (start.is_open()) feed_.node().close_start(start);
 }
 
 gossip::ReplayFilter Follower::make_filter() {
@@ -308,9 +266,8 @@ gossip::ReplayFilter Follower::make_filter() {
                (pattern.ends_with('*') || program_.may(ApiRight::read, pattern));
     };
     filter.wants_message = [this](const gossip::Delivery& message) {
-        const bool is_early = message.spared_at != Instant::max() &&
-                              !topics_.match(message.topic, message.spared_at) &&
-                              !(resumed_ && resumed_->precedes(message, topics_));
+        const bool is_early =
+            message.spared_at != Instant::max() && !topics_.match(message.topic, message.spared_at);
         return !is_early && (named_ == nullptr || !named_->has_finished(message));
     };
     if (named_ == nullptr) return filter;
@@ -319,6 +276,7 @@ gossip::ReplayFilter Follower::make_filter() {
     };
     filter.note_skipped = [this](const gossip::ReplayBatch& batch) { named_->note_skipped(batch); };
     filter.has_finished_ahead = std::bind_front(&NamedReader::has_finished_ahead, named_);
+    filter.start = &named_->saved().start;
     return filter;
 }
 
@@ -429,13 +387,12 @@ void Follower::join_tail() {
 
 void Follower::read(std::size_t looks, std::size_t queued_max) {
     if (reads_backlog() && can_read_backlog()) read_backlog(queued_max);
-    std::optional<gossip::Snapshot> hosts;
     while (!reads_backlog() && has_room_to_follow() && program_.queued() < queued_max) {
         const gossip::ReplayStep step = feed_.node().replay(*cursor_, filter_, looks);
         if (!step.gap && step.messages.empty()) return;
         if (step.gap && named_ != nullptr) named_->note_gap(step, feed_.now().wall);
         if (step.gap) tell_gap(step.gap);
-        if (skips(step, hosts)) continue;
+        if (skips(step)) continue;
         for (auto rest = step.messages; !rest.empty();) {
             const auto run = gossip::DeliveryRun::first_of(rest);
             for (std::size_t next = 0; next < run.size();) {
@@ -476,14 +433,15 @@ void Follower::spill(bool takes_all) {
     });
     if (!takes_all && !last_lacked && !is_any_sent) return;
     named_->begin_spill(node, feed_.now());
-    std::optional<gossip::Snapshot> hosts;
+    // The daemon stops, so the start will not close, and the cursor has to give up waiting for it.
+    if (takes_all && std::exchange(named_->saved().start.waits, false)) cursor_->rewind(*cursor_);
     while ((takes_all || (last_lacked && cursor_->lacks(last_lacked))) &&
            feed_.backlogs().has_room(named_->backlog)) {
         std::size_t looks = SIZE_MAX;
         const gossip::ReplayStep step = node.replay(*cursor_, filter_, looks);
         if (step.messages.empty()) named_->spill_gap(step);
         if (!step.gap && step.messages.empty()) break;
-        if (!step.messages.empty() && !skips(step, hosts))
+        if (!step.messages.empty() && !skips(step))
             named_->spill(step, is_out_of_order(step.messages.front(), step), node);
     }
     std::erase_if(named_->leaving, [&](const auto& batch) {
@@ -493,10 +451,8 @@ void Follower::spill(bool takes_all) {
 }
 
 // Whether the step's messages are older than the reader.
-bool Follower::skips(const gossip::ReplayStep& step, std::optional<gossip::Snapshot>& hosts) {
-    const bool is_older =
-        precedes_start(step) ||
-        (named_ != nullptr && is_older_than_name(*named_, step, feed_.node(), hosts, feed_.now()));
+bool Follower::skips(const gossip::ReplayStep& step) {
+    const bool is_older = !step.messages.empty() && (step.is_history || precedes_start(step));
     if (is_older && named_ != nullptr) note_step_skipped(*named_, step);
     return is_older;
 }

@@ -106,9 +106,11 @@ private:
     bool reads_backlog() const { return named_ != nullptr && named_->backlog.has_unread(); }
     bool can_read_backlog() const;
     void read_backlog(std::size_t queued_max);
-    bool skips(const gossip::ReplayStep& step, std::optional<gossip::Snapshot>& hosts);
+    bool skips(const gossip::ReplayStep& step);
     bool is_out_of_order(const gossip::Delivery& delivery, const gossip::ReplayStep& step);
     gossip::Cursor find_place(const FollowOptions& options);
+    void begin_name(const gossip::ReplayStart& from);
+    Duration age_of_name() const;
     Instant stated_beginning(const FollowOptions& options) const;
     bool has_room_to_follow() const;
     gossip::ReplayFilter make_filter();

@@ -11,11 +11,6 @@ namespace {
 // Clocks differ by minutes at most, or what their hosts say is not accepted.
 constexpr std::uint64_t kExpiredMs = 600'000;
 
-// The last confirmed batch of a stream is stored as a stream whose epoch has these bits too, and
-// which ends a longest lifetime after that batch was made. The higher bit
-// is that of marks_beginning(), since it is no record of finished batches either.
-constexpr std::uint64_t kConfirmedEpoch = std::uint64_t{3} << 61;
-
 // The finished messages of a batch that has more are stored as a stream of their indexes, with
 // epoch 0. No host has this key. A stored reader without such a stream goes by `begun`.
 NamedReader::StreamName stream_within(const crypto::Uid& batch) {
@@ -365,6 +360,16 @@ void NamedReader::forget_expired(WallTime now) {
                   [&](const auto& entry) { return entry.second.ends_ms + kExpiredMs < now.ms; });
     for (auto& [name, stream] : saved_.streams)
         stream.finished.forget_ended_before(now.ms - std::min(now.ms, kExpiredMs));
+    gossip::Start& start = saved_.start;
+    if (start.is_open()) return;
+    const auto has_expired = [&](const auto& entry) {
+        const bool is_durable = (entry.first.second & gossip::Cut::kDurableEpoch) != 0;
+        const std::uint64_t lifetime_ms =
+            is_durable ? gossip::KeptMessage::kLifetimeMsMax : wire::kLifetimeMsMax;
+        return start.date.ms + lifetime_ms + kExpiredMs < now.ms;
+    };
+    std::erase_if(start.lower->numbers, has_expired);
+    std::erase_if(start.upper->numbers, has_expired);
 }
 
 }  // namespace hearsay::host

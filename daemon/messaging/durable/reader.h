@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "daemon/gossip/types/start.h"
 #include "daemon/messaging/durable/backlog.h"
 
 namespace hearsay::host {
@@ -55,6 +56,10 @@ public:
     // Ranges are counted after so many batches, so there can be so many more.
     static constexpr std::size_t kTrimInterval = 1024;
 
+    // The last confirmed batch of a stream is stored as a stream whose epoch has these bits too,
+    // and which ends a longest lifetime after that batch was made.
+    static constexpr std::uint64_t kConfirmedEpoch = std::uint64_t{3} << 61;
+
     struct StreamName {
         crypto::NodeId publisher;
         std::uint64_t epoch = 0;
@@ -67,7 +72,8 @@ public:
     };
     // What is kept on disk.
     struct Saved {
-        WallTime began;   // what was delivered before is not for it
+        // Only numbers withhold anything from a name, so a closed start always has both cuts.
+        gossip::Start start{gossip::Cut{}, gossip::Cut{}, WallTime{}};
         WallTime used;    // when somebody last read here
         Duration keep{};  // for so long after that
         bool in_order = false;
@@ -140,8 +146,6 @@ public:
     Follower* follower = nullptr;            // of the program that reads now
     std::vector<std::string> patterns{"*"};  // as last read; a stored place may lack them
     bool has_patterns = false;               // they are known
-    std::optional<Now> began_at;             // by both clocks; see redate_beginning()
-    bool is_older_than_process = false;      // then its monotonic time is only an upper bound
 
     // How far find_absent_readers() has looked since the reader has left.
     struct Absence {

@@ -1,6 +1,7 @@
 #include "daemon/messaging/durable/readers.h"
 
 #include <algorithm>
+#include <array>
 
 #include "api/clients.h"
 #include "base/byte_io.h"
@@ -13,11 +14,19 @@
 //           | last id | begun id | stream_count u32 | stream...
 //   id:     there u8 | uid[16] | index u32
 //   stream: publisher[32] | epoch u64 | ends_ms u64 | range_count u32 | (first u64 | last u64)...
+// A number of the reader's start is a stream with one range, whose epoch has kLowerEpoch or
+// kUpperEpoch too. The upper cut is stored only where it is above the lower one.
 // Their patterns: (user u32 | name_size u8 | name | count u16 | (size u16 | pattern)...)...
 namespace hearsay::host {
 namespace {
 
 constexpr std::uint64_t kTimeToComeBackMs = 60'000;
+
+constexpr std::uint64_t kLowerEpoch = gossip::Cut::kDurableEpoch;
+constexpr std::uint64_t kUpperEpoch = kLowerEpoch | std::uint64_t{1} << 60;
+// Of each cut, since the whole file is written up to once a second. Without its number, a stream's
+// earlier messages can come after a crash.
+constexpr std::size_t kStoredCutMax = 256;
 
 // A loss is stored as the place of a user that cannot exist: it outlasts restarts, and expires with
 // the last place that it stands for.
@@ -43,24 +52,61 @@ std::uint64_t in_ms(Duration duration) {
     return static_cast<std::uint64_t>(duration / std::chrono::milliseconds(1));
 }
 
+void write_stream(ByteWriter& writer, const NamedReader::StreamName& name, std::uint64_t ends_ms,
+                  std::span<const NumberRanges::Range> ranges) {
+    writer.bytes(name.publisher.view());
+    writer.u64(name.epoch);
+    writer.u64(ends_ms);
+    writer.u32(static_cast<std::uint32_t>(ranges.size()));
+    for (const NumberRanges::Range& range : ranges) {
+        writer.u64(range.first);
+        writer.u64(range.last);
+    }
+}
+
+std::map<NamedReader::StreamName, std::uint64_t> stored_numbers_of(const gossip::Start& start) {
+    std::map<NamedReader::StreamName, std::uint64_t> stored;
+    for (const auto& [stream, number] : start.lower->numbers)
+        if (stored.size() < kStoredCutMax)
+            stored[{stream.first, stream.second | kLowerEpoch}] = number;
+    if (start.is_open()) return stored;
+    for (const auto& [stream, number] : start.upper->numbers)
+        if (stored.size() < 2 * kStoredCutMax && !start.lower->covers(stream, number))
+            stored[{stream.first, stream.second | kUpperEpoch}] = number;
+    return stored;
+}
+
+// A start that was stored while it was open has no upper cut, so its date withholds nothing.
+void take_start_from_streams(NamedReader::Saved& saved) {
+    std::erase_if(saved.streams, [&](const auto& entry) {
+        const auto& [name, stream] = entry;
+        if ((name.epoch & NamedReader::kConfirmedEpoch) != kLowerEpoch) return false;
+        const std::uint64_t epoch = name.epoch & ~kUpperEpoch;
+        const bool is_durable = name.publisher.is_zero();
+        // 0.6.0 has two such streams that are no numbers of a cut.
+        if (stream.finished.all().empty() || (is_durable && epoch <= 1)) return true;
+        const gossip::Cut::Stream key{name.publisher,
+                                      epoch | (is_durable ? gossip::Cut::kDurableEpoch : 0)};
+        const bool is_upper = (name.epoch & kUpperEpoch) == kUpperEpoch;
+        (is_upper ? saved.start.upper : saved.start.lower)
+            ->raise(key, stream.finished.all().back().last);
+        return true;
+    });
+}
+
 void write_reader(ByteWriter& writer, const NamedReader::Saved& saved) {
-    writer.u64(saved.began.ms);
+    writer.u64(saved.start.best_date().ms);
     writer.u64(saved.used.ms);
     writer.u64(in_ms(saved.keep));
     writer.u8(saved.in_order ? 1 : 0);
     write_id(writer, saved.last);
     write_id(writer, saved.begun);
-    writer.u32(static_cast<std::uint32_t>(saved.streams.size()));
-    for (const auto& [name, stream] : saved.streams) {
-        writer.bytes(name.publisher.view());
-        writer.u64(name.epoch);
-        writer.u64(stream.ends_ms);
-        writer.u32(static_cast<std::uint32_t>(stream.finished.all().size()));
-        for (const NumberRanges::Range& range : stream.finished.all()) {
-            writer.u64(range.first);
-            writer.u64(range.last);
-        }
-    }
+    const auto numbers = stored_numbers_of(saved.start);
+    writer.u32(static_cast<std::uint32_t>(saved.streams.size() + numbers.size()));
+    for (const auto& [name, stream] : saved.streams)
+        write_stream(writer, name, stream.ends_ms, stream.finished.all());
+    for (const auto& [name, number] : numbers)
+        write_stream(writer, name, 0, std::array{NumberRanges::Range{number, number}});
 }
 
 bool read_stream(ByteReader& reader, NamedReader::Saved& saved) {
@@ -78,7 +124,7 @@ bool read_stream(ByteReader& reader, NamedReader::Saved& saved) {
 }
 
 bool read_reader(ByteReader& reader, NamedReader::Saved& saved) {
-    saved.began.ms = reader.u64();
+    saved.start.date.ms = std::min(reader.u64(), gossip::Start::kUndated.ms - 1);
     saved.used.ms = reader.u64();
     saved.keep = std::chrono::milliseconds(std::min(reader.u64(), in_ms(NamedReaders::kKeep)));
     saved.in_order = reader.u8() != 0;
@@ -87,6 +133,7 @@ bool read_reader(ByteReader& reader, NamedReader::Saved& saved) {
     const std::uint32_t stream_count = reader.u32();
     for (std::uint32_t i = 0; i < stream_count; ++i)
         if (!read_stream(reader, saved)) return false;
+    take_start_from_streams(saved);
     return reader.ok();
 }
 
@@ -135,7 +182,7 @@ NamedReader* NamedReaders::enter(uid_t user, const std::string& name, WallTime n
         return nullptr;
     }
     NamedReader& reader = readers_[{user, name}];
-    reader.saved().began = reader.saved().used = now;
+    reader.saved().used = now;
     reader.saved().keep = kKeep;
     if (std::erase(evicted_, std::pair(user, name)) > 0) reader.set_evicted();
     return &reader;
@@ -149,7 +196,7 @@ void NamedReaders::for_each_absent(WallTime now, const VisitAbsent& visit) {
 
 void NamedReaders::note_loss(WallTime now) {
     NamedReader::Saved& saved = readers_[key_of_loss()].saved();
-    saved.began = saved.used = now;
+    saved.used = now;
     saved.keep = kKeep;
 }
 

@@ -48,10 +48,7 @@ public:
                        bool may_crowd = true);
     NamedReader* find(uid_t user, const std::string& name);
     std::size_t size() const { return readers_.size(); }
-    void for_each(const std::function<void(NamedReader&)>& visit) {
-        for (auto& [key, reader] : readers_) visit(reader);
-    }
-    // Likewise, without the record of a loss.
+    // Visits all names, without the record of a loss.
     template <typename Visit>
     void for_each_named(const Visit& visit) {
         for (auto& [name, reader] : readers_)

@@ -515,7 +515,7 @@ void Group::add_marker(Now now) {
             jobs_.finished().append_to(jobs_.untold, view_.is_spokesman() || view_.is_hub(),
                                        now.wall);
         next_.stopped = workers_.recent_stops(now.wall);
-        if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode(now.monotonic);
+        if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode();
         base_ = serial_ + 1;
     }
     for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
@@ -670,7 +670,7 @@ void Group::leave(Now now) {
         jobs_.finished().append_to(jobs_.untold, is_last, now.wall);
         for (const JobRange& range : jobs_.open_states()) jobs_.untold.push_back(range);
     }
-    if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode(now.monotonic);
+    if (cut_to_tell != nullptr) next_.cut = cut_to_tell->encode();
     queue_update(jobs_.is_durable() ? view_.other_hosts() : std::vector<crypto::NodeId>(),
                  take_news(now), now);
     send_unsent();

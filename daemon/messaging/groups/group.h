@@ -2,11 +2,11 @@
 
 #include <deque>
 
+#include "daemon/gossip/types/start.h"
 #include "daemon/messaging/groups/contact_check.h"
 #include "daemon/messaging/groups/cut_off.h"
 #include "daemon/messaging/groups/digest.h"
 #include "daemon/messaging/groups/grant_limits.h"
-#include "daemon/messaging/groups/group_cut.h"
 #include "daemon/messaging/groups/workers.h"
 
 namespace hearsay::host {
@@ -82,7 +82,7 @@ public:
     bool has_left() const { return has_left_; }
 
     // A queue group's owner sets the first, and takes the second in every turn.
-    const GroupCut* cut_to_tell = nullptr;
+    const gossip::Start* cut_to_tell = nullptr;
     void send_snapshot() { is_snapshot_due_ = is_for_all_ = true; }
     std::vector<Bytes> told_cuts;
 

@@ -52,21 +52,15 @@ std::optional<ApiError> QueueGroups::join(const WorkRequest& request, const Prog
     const std::string& name = request.group.name;
     const Rosters rosters = read_rosters(node_);
     const Duration since = std::min(request.since.value_or(Duration{}), kJobTimeMax);
-    WallTime began = now().wall;
-    // The date is rounded up, so that a host without the cut takes no earlier message for a job.
-    if (since == Duration{})
-        ++began.ms;
-    else if (!rosters.by_group.contains(name))
-        began.ms -= std::min(began.ms, whole_ms(since));
     LocalGroup& group =
-        groups_.try_emplace(name, node_, name, dispatch_.budget, began, left_, now()).first->second;
-    if (!rosters.by_group.contains(name))
-        group.look_for_predecessor(rosters.abandoned.contains(request.group.key()));
+        groups_.try_emplace(name, node_, name, dispatch_.budget, left_, now()).first->second;
+    const bool is_known = rosters.by_group.contains(name);
+    if (!is_known) group.look_for_predecessor(rosters.abandoned.contains(request.group.key()));
     const Roster& roster = rosters.of(request.group);
     for (const GroupMember& member : roster.members)
         if (member.is_alive && member.workers > 0 && member.host != node_.identity().id)
             group.reader().note_read_elsewhere(roster.topics_by_host.at(member.host), roster.began);
-    group.reader().note_catching_up(catching_up_until(), now());
+    group.begin(is_known ? Duration{} : since, roster.began, now());
     group.add_patterns(request.topics, client, now());
     group.follow(rosters, Others::awaited, now());
     are_rosters_stale_ = true;
@@ -214,14 +208,9 @@ void QueueGroups::add_patterns_to(std::set<std::string>& patterns) const {
 
 // Syncing begins with a first link.
 void QueueGroups::follow_sync() {
-    synced_at_ = now().monotonic;
     const bool is_syncing = node_.sync().values == gossip::SyncStage::syncing;
     if (!std::exchange(was_syncing_, is_syncing) && is_syncing)
-        farewells_due_ = synced_at_ + kFarewellDelay;
-}
-
-Instant QueueGroups::catching_up_until() const {
-    return (is_catching_up(node_.sync().overall()) ? now().monotonic : synced_at_) + kCatchUpTime;
+        farewells_due_ = now().monotonic + kFarewellDelay;
 }
 
 void QueueGroups::hold_needed(const gossip::LeavingBatches& leaving) {
@@ -285,8 +274,6 @@ void QueueGroups::serve() {
         dispatch_.pauses.inform(group.group());
         group.group().workers().set_paused(dispatch_.is_draining && has_successor(name));
         tell_gap(group, {});
-        if (const Instant until = catching_up_until(); now().monotonic < until)
-            group.reader().note_catching_up(until, now());
         const gossip::Gap gap = group.serve(may_read(), now());
         if (gap.reason == gossip::ReplayGap::dropped) {
             workers_.warn("group " + name +
@@ -382,8 +369,7 @@ bool QueueGroups::decode(ByteView content) {
     for (ByteReader reader(content); !reader.at_end();) {
         const std::string name(text_of(reader.bytes(reader.u8())));
         LocalGroup& group =
-            groups_.try_emplace(name, node_, name, dispatch_.budget, now().wall, left_, now())
-                .first->second;
+            groups_.try_emplace(name, node_, name, dispatch_.budget, left_, now()).first->second;
         if (NamedReaders::is_valid_name(name) && group.restore(reader, now())) continue;
         groups_.clear();
         return false;
@@ -397,7 +383,7 @@ std::optional<Bytes> QueueGroups::take_second_file() {
     Bytes content;
     ByteWriter writer(content);
     for (const auto& [name, group] : groups_) {
-        const Bytes cut = group.save_cut(now().monotonic);
+        const Bytes cut = group.save_cut();
         write_short_text(writer, name);
         writer.u16(static_cast<std::uint16_t>(cut.size()));
         writer.bytes(cut);
@@ -411,7 +397,7 @@ void QueueGroups::decode_second_file(ByteView content) {
     for (ByteReader reader(content); reader.ok() && !reader.at_end();) {
         const auto group = groups_.find(std::string(text_of(reader.bytes(reader.u8()))));
         const ByteView cut = reader.bytes(reader.u16());
-        if (group != groups_.end()) group->second.restore_cut(cut, now().monotonic);
+        if (group != groups_.end()) group->second.restore_cut(cut);
     }
 }
 

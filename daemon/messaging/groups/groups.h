@@ -40,9 +40,6 @@ public:
     // A first link brings old jobs, and only a moment later the farewell that says which of them
     // are done. That is a message, which the sync state does not cover.
     static constexpr Duration kFarewellDelay = std::chrono::milliseconds(500);
-    // So long after it knows the others, a host may still be fetching older messages
-    // (docs/use/DELIVERY.md).
-    static constexpr Duration kCatchUpTime = std::chrono::seconds(5);
     // The file is written as a whole, so the pause grows with its size. What was confirmed since
     // the last write may come again after a crash, flagged, unless another host knows better.
     static constexpr Duration kSavePauseMin = std::chrono::seconds(1);
@@ -89,7 +86,7 @@ public:
     std::optional<Instant> save_due() const override;
     bool saves_at_end() const override { return has_saved_ || revision() != saved_revision_; }
     Bytes begin_saving() override;
-    // The second file has their cuts: (name_size u8 | name | size u16 | GroupCut)...
+    // The second file has their cuts: (name_size u8 | name | size u16 | gossip::Start)...
     std::optional<Bytes> take_second_file() override;
     void decode_second_file(ByteView content) override;
 
@@ -104,7 +101,6 @@ private:
     void follow_rosters();
     bool may_read() const;
     void follow_sync();
-    Instant catching_up_until() const;
     void tell_gap(LocalGroup& group, gossip::Gap gap);
     void report_losses(const std::string& name, LocalGroup& group);
 
@@ -122,7 +118,6 @@ private:
     std::uint64_t saved_revision_ = 0;
     Bytes saved_cuts_;
     Instant save_from_{};
-    Instant synced_at_ = now().monotonic;  // when the sync state last changed
     std::optional<Instant> farewells_due_;
     Instant rosters_rest_until_{};  // see Rosters::pause
     bool has_new_values_ = false;   // they wait for that time

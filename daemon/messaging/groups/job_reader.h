@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "daemon/messaging/groups/group.h"
-#include "daemon/messaging/groups/group_cut.h"
 #include "daemon/messaging/groups/hidden_topics.h"
 #include "daemon/messaging/groups/overtime.h"
 #include "daemon/messaging/port/node_port.h"
@@ -21,30 +20,32 @@ public:
           overtime_(node, jobs, cursor_) {}
 
     // Reads from the group's beginning again, as it has more patterns or began earlier.
-    void rewind(const std::vector<std::string>& patterns, WallTime began, Now now);
+    void rewind(const std::vector<std::string>& patterns, Now now);
     // Another host's workers have read these patterns since then, and have been told of any loss.
     // So it is no gap here if a route's earlier messages cannot be fetched.
     void note_read_elsewhere(const std::vector<std::string>& patterns, WallTime since) {
         read_elsewhere_.insert(patterns.begin(), patterns.end());
         read_elsewhere_since_ = since;
     }
-    // If the caller lowers it, it rewinds.
-    GroupCut& cut() { return cut_; }
-    const GroupCut& cut() const { return cut_; }
+    // If the caller changes the cuts or the date, it rewinds.
+    gossip::Start& start() { return start_; }
+    const gossip::Start& start() const { return start_; }
+    // Another host or an earlier daemon has a part in the start, which is at most that old.
+    void note_older_start(Duration age, Instant now) {
+        older_from_ = std::min(older_from_.value_or(now), now - age);
+    }
     Overtime& overtime() { return overtime_; }
     // Returns whether that is a change, after which the caller rewinds.
     bool leave_out(const HiddenTopics& hidden) {
         return std::exchange(hidden_, hidden).entries() != hidden.entries();
     }
-    // What arrives until then may be old, since this host has just started or found its network.
-    void note_catching_up(Instant until, Now now);
     bool has_more() const { return is_full() ? has_more_ahead() : is_readable(cursor_); }
     // True also while it waits for batches that the neighbours bring back after a restart.
     bool has_unread() const;
     // The same, whatever an earlier run of the daemon has read.
     bool is_behind() const { return cursor_.position() < end(); }
     // The saved group says whether it had read what the store has now, until the next rewind().
-    void note_restored() { read_before_ = restored_at_ = end(); }
+    void note_restored() { read_before_ = end(); }
     // Reads on, as far as one turn may take or up to a gap, which it returns.
     gossip::Gap read(const std::vector<std::string>& patterns, Now now);
     // Messages on these topics from before the group began that no worker is known to have done.
@@ -76,13 +77,14 @@ private:
     gossip::Position end() const { return node_.begin_replay({}).position(); }
     bool has_more_ahead() const;
     void choose_queues_ahead();
-    void count_skipped(const gossip::ReplayStep& step);
+    std::uint64_t count_unknown(const gossip::ReplayStep& step) const;
     void add_jobs(const gossip::ReplayStep& step, const Accepts& accepts, Now now);
 
     NodePort& node_;
     JobTable& jobs_;
     HiddenTopics hidden_;
-    GroupCut cut_;
+    gossip::Start start_{.is_shared = true};
+    std::optional<Instant> older_from_;  // see note_older_start()
     std::set<std::string> read_elsewhere_;
     WallTime read_elsewhere_since_;
     gossip::Cursor cursor_;
@@ -93,14 +95,7 @@ private:
     std::set<std::string> ahead_for_;
     std::optional<gossip::Cursor> broadcasts_;
     gossip::Position read_before_;  // of the last run of the daemon
-    gossip::Position restored_at_;  // what stands before it had arrived in an earlier run
     std::uint64_t skipped_by_date_ = 0;
-    WallTime began_;
-    Instant began_at_{};               // the same moment
-    bool has_begun_here_ = false;      // that date is this host's own
-    // The group is older than this daemon, so began_at_ is too late if the wall clock is behind.
-    bool is_clock_in_doubt_ = false;
-    gossip::Position caught_up_from_;  // before this place, the time of arrival means nothing
     std::span<const gossip::Delivery> found_;  // the batch that find() has read last
 };
 

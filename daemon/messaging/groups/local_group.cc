@@ -1,26 +1,22 @@
 #include "daemon/messaging/groups/local_group.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
-
-#include "daemon/messaging/durable/beginning.h"
 
 namespace hearsay::host {
 namespace {
 
 constexpr unsigned kSavedGapRestarted = 1;
 constexpr unsigned kSavedGapNeverCame = 2;
-// Neighbours' clocks are compared with each heartbeat, so several times within this.
-constexpr Duration kClocksComparedWithin = std::chrono::seconds(1);
+constexpr unsigned kSavedStartOpen = 4;
+// No event says that a host has heard the heads, so an open start is tried so often.
+constexpr Duration kClosePause = std::chrono::milliseconds(100);
 
 }  // namespace
 
-LocalGroup::LocalGroup(NodePort& node, std::string name, JobBudget& budget, WallTime began,
-                       std::uint64_t left, Now now)
+LocalGroup::LocalGroup(NodePort& node, std::string name, JobBudget& budget, std::uint64_t left,
+                       Now now)
     : node_(node),
-      began_(began),
-      own_began_(began),
       member_(node, {std::move(name)}, budget, left),
       value_(node, {member_.name().key(), ""}, LocalMember::kAnnouncePause),
       state_value_(node, {state_key(member_.name()), "", 0, true, true}, kStatePause),
@@ -49,7 +45,7 @@ void LocalGroup::track_patterns(Now now) {
             hidden_.add(pattern, hidden_within(pattern));
     HiddenTopics hidden = announced_hidden_;
     for (const std::string& pattern : patterns_) hidden.add(pattern, hidden_.of(pattern));
-    if (reader_.leave_out(hidden) || has_more) reader_.rewind(tracked_, began_, now);
+    if (reader_.leave_out(hidden) || has_more) reader_.rewind(tracked_, now);
 }
 
 bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now) {
@@ -65,10 +61,91 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
            }) > 0;
 }
 
+// ---- where the group has begun ------------------------------------------------------------------
+
+void LocalGroup::begin(Duration since, WallTime named_date, Now now) {
+    gossip::Start& start = reader_.start();
+    start.began = now.monotonic - since;
+    start.opened.ms = now.wall.ms - std::min(now.wall.ms, whole_ms(since));
+    if (named_date >= gossip::Start::kUndated)
+        cuts_.lower = start.lower = node_.lower_cut(
+            {.since = since > Duration{} ? std::optional(since) : std::nullopt}, true);
+    own_start_ = start;
+    adopt_date(named_date, now);
+    follow_start(now);
+}
+
+// Another host or an earlier daemon has begun the group at that date.
+void LocalGroup::adopt_date(WallTime date, Now now) {
+    gossip::Start& start = reader_.start();
+    if (date >= start.date) return;
+    if (start.lower) cut_due_ = now.monotonic + kCutWait;
+    start.date = date;
+    // No job is older than this, whatever the date.
+    const auto age = std::chrono::milliseconds(std::min<std::uint64_t>(
+        now.wall.ms - std::min(date, now.wall).ms, gossip::KeptMessage::kLifetimeMsMax));
+    start.began = std::min(start.began, now.monotonic - age);
+    reader_.note_older_start(node_.age_of(date), now.monotonic);
+    apply_start();
+    reader_.rewind(tracked_, now);
+}
+
+// Returns whether that has changed anything.
+bool LocalGroup::merge_cuts(gossip::Start other) {
+    if (!other.lower) other.date = gossip::Start::kUndated;
+    return cuts_.merge(other);
+}
+
+// While the earliest beginning is known only by its date, what the later ones had may be jobs.
+void LocalGroup::apply_start() {
+    gossip::Start& start = reader_.start();
+    start.date = std::min(start.date, cuts_.date);
+    start.lower = cuts_.date == start.date ? cuts_.lower : std::nullopt;
+    start.upper = cuts_.upper;
+    is_cut_changed_ = true;
+}
+
+// If this host has a lower cut that does not count, its view may be from before it met the others.
+bool LocalGroup::has_heard_cut() const {
+    return reader_.start().lower ||
+           (!cuts_.lower && !group_.view().members().empty() && group_.view().is_agreed());
+}
+
+void LocalGroup::follow_start(Now now) {
+    gossip::Start& start = reader_.start();
+    bool is_lowered = false;
+    for (const Bytes& bytes : std::exchange(group_.told_cuts, {})) {
+        auto told = gossip::Start::decode(bytes);
+        if (!told) continue;
+        // Only values move the date, since a farewell may be that of a former group of this name.
+        if (told->date >= start.date)
+            is_lowered |= merge_cuts(std::move(*told));
+        else if (told->lower)
+            early_cut_ = std::move(told);
+    }
+    if (early_cut_ && early_cut_->date >= start.date)
+        is_lowered |= merge_cuts(*std::exchange(early_cut_, {}));
+    if (is_lowered) reader_.note_older_start({}, now.monotonic);
+    if (own_start_ && node_.close_start(*own_start_))
+        is_lowered |= merge_cuts(*std::exchange(own_start_, {}));
+    start.waits = own_start_ && own_start_->waits;
+    close_due_ = start.waits ? std::optional(now.monotonic + kClosePause) : std::nullopt;
+    if (is_lowered) {
+        apply_start();
+        reader_.rewind(tracked_, now);
+    }
+    const bool is_young = now.wall.ms - std::min(start.date, now.wall).ms < whole_ms(kCutToldFor);
+    if (!is_young || has_heard_cut() || cut_due_ <= now.monotonic) cut_due_.reset();
+    group_.cut_to_tell = is_young && !start.is_open() ? &start : nullptr;
+    // The members wait for a lower cut when the date moves.
+    if (is_young && start.lower && std::exchange(cut_told_for_, start.date) > start.date)
+        group_.send_snapshot();
+}
+
 // ---- the value and the members ------------------------------------------------------------------
 
 std::optional<Refusal> LocalGroup::announce(Now now) {
-    api::GroupRecord record{member_.epoch(),          member_.left(), announced_began_.ms,
+    api::GroupRecord record{member_.epoch(),          member_.left(), reader_.start().date.ms,
                             group_.workers().count(), patterns_,      hidden_.entries()};
     record.takes_star = true;
     std::string text = api::to_json(record);
@@ -77,111 +154,9 @@ std::optional<Refusal> LocalGroup::announce(Now now) {
     return value_.set(std::move(text), now.monotonic);
 }
 
-// A host may boot with its clock behind. Until the neighbours' clocks confirm it, the group's age
-// is kept by the monotonic clock.
-void LocalGroup::follow_beginning(const Rosters& rosters, Now now) {
-    constexpr auto kMs = std::chrono::milliseconds(1);
-    const WallTime of_roster = rosters.of(member_.name()).began;
-    clock_lag_ms_ = std::max<std::int64_t>(rosters.snapshot.clock_offset_ms.value_or(0), 0);
-    bool has_moved = of_roster < began_;
-    // Another host has begun the group earlier, so what this one had may be jobs after all.
-    if (of_roster < announced_began_ && std::exchange(reader_.cut().older, {})) {
-        has_moved = has_dropped_cut_ = true;
-        reader_.cut().made_by = Instant::max();
-        lacks_own_cut_ = true;
-        cut_due_ = now.monotonic + kCutWait;
-    }
-    began_ = std::min(began_, of_roster);
-    announced_began_ = std::min(announced_began_, of_roster);
-    if (!is_clock_confirmed_) {
-        const std::int64_t step_ms = gossip::clock_step_ms(made_at_, now);
-        const bool was_set = std::abs(step_ms) > gossip::kClockErrorMs;
-        const auto own_plus = [&](std::int64_t ms) {
-            if (!own_began_) return began_;
-            ms += static_cast<std::int64_t>(own_began_->ms) + (was_set ? step_ms : 0);
-            return WallTime{static_cast<std::uint64_t>(std::max<std::int64_t>(ms, 0))};
-        };
-        std::optional<std::int64_t> lag_ms = rosters.snapshot.clock_offset_ms;
-        // The clock may have been set back since that was measured.
-        const NodeIdentity self = node_.identity();
-        const std::int64_t set_back_ms =
-            -gossip::clock_step_ms({self.started, self.started_wall}, now);
-        if (lag_ms && set_back_ms > gossip::kClockErrorMs &&
-            now.monotonic < made_at_.monotonic + kClocksComparedWithin)
-            lag_ms = std::max(*lag_ms, set_back_ms);
-        const gossip::SyncStage stage = node_.sync().values;
-        is_clock_confirmed_ =
-            lag_ms ? std::abs(*lag_ms) <= gossip::kClockErrorMs
-                   : stage == gossip::SyncStage::current && rosters.snapshot.links.empty();
-        // The first neighbour may have booted with a wrong clock too.
-        const std::int64_t doubt_ms = lag_ms && !is_catching_up(stage)
-                                          ? std::max<std::int64_t>(*lag_ms, 0)
-                                          : node_.config().flood.clock_skew_max / kMs;
-        is_lag_measured_ = lag_ms == rosters.snapshot.clock_offset_ms &&
-                           (is_lag_measured_ || (lag_ms && !is_catching_up(stage)));
-        announced_began_ = std::min(announced_began_, own_plus(doubt_ms));
-        if (is_clock_confirmed_ && was_set) {
-            began_ = std::min(own_plus(0), of_roster);
-            // By the corrected clock it may be the first host after all.
-            if (own_plus(0) <= of_roster && !reader_.cut().older) merge_own_cut();
-            has_moved = true;
-        }
-    }
-    if (is_clock_confirmed_) announced_began_ = began_;
-    // Another host vouches for this beginning, so a crash must not put this clock's in its place.
-    if (announced_began_ == of_roster &&
-        (!value_.is_set() || rosters.of(member_.name()).members.size() > 1))
-        is_lag_measured_ = true;
-    reader_.cut().began = announced_began_;
-    is_cut_changed_ |= has_moved;
-    if (has_moved) reader_.rewind(tracked_, began_, now);
-}
-
-bool LocalGroup::merge_own_cut() {
-    GroupCut& cut = reader_.cut();
-    lacks_own_cut_ = false;
-    return own_older_ && cut.merge({cut.began, own_older_, {}, made_at_.monotonic});
-}
-
-// A clock that has jumped ahead, or is behind the neighbours' clocks, may show a sleep that this
-// host's uptime has not counted.
-bool LocalGroup::may_have_begun_first(Now now) const {
-    const std::chrono::milliseconds sleep(
-        std::max<std::int64_t>(gossip::clock_step_ms(made_at_, now), 0) + clock_lag_ms_);
-    return made_at_.monotonic - sleep <= reader_.cut().made_by;
-}
-
-// Whatever heads a host learns after the beginning, all that lies above them is newer than that.
-void LocalGroup::follow_cut(Now now) {
-    GroupCut& cut = reader_.cut();
-    bool is_lowered = false;
-    for (const Bytes& told : std::exchange(group_.told_cuts, {})) {
-        auto other = GroupCut::decode(told, now.monotonic);
-        if (other) is_lowered |= cut.merge(*other);
-        if (other && other->older && other->began < cut.began) early_cut_ = std::move(other);
-    }
-    if (early_cut_ && early_cut_->began >= cut.began)
-        is_lowered |= cut.merge(*std::exchange(early_cut_, {}));
-    if (lacks_own_cut_ && cut.older && may_have_begun_first(now)) is_lowered |= merge_own_cut();
-    if (is_lowered) reader_.rewind(tracked_, began_, now);
-    is_cut_changed_ |= is_lowered;
-    const bool is_young = now.wall.ms - std::min(began_, now.wall).ms < whole_ms(kCutToldFor);
-    if (!is_young || has_heard_cut() || cut_due_ <= now.monotonic) cut_due_.reset();
-    if (is_young && !has_taken_heads_ && node_.sync().overall() == gossip::SyncStage::current) {
-        const auto heads = node_.begin_replay({.notes_present = true}).present().heads;
-        has_taken_heads_ = heads.has_value();
-        if (heads && heads->numbers.size() <= GroupCut::kStreamsMax)
-            is_cut_changed_ |= cut.merge({cut.began, {}, heads});
-    }
-    group_.cut_to_tell = is_young ? &cut : nullptr;
-    // The members drop their cut when the beginning moves, as after a clock is put right.
-    if (is_young && cut.older && std::exchange(cut_told_for_, cut.began) > cut.began)
-        group_.send_snapshot();
-}
-
 void LocalGroup::follow(const Rosters& rosters, Others others, Now now) {
     const Roster& roster = rosters.of(member_.name());
-    follow_beginning(rosters, now);
+    adopt_date(roster.began, now);
     reader_.overtime().follow(roster, now.monotonic);
     announced_patterns_ = roster.topics;
     announced_hidden_ = roster.hidden;
@@ -264,7 +239,7 @@ gossip::Gap LocalGroup::next_gap(bool may_read, Now now) {
 }
 
 gossip::Gap LocalGroup::serve(bool may_read, Now now) {
-    if (std::exchange(has_new_rules_, false)) reader_.rewind(tracked_, began_, now);
+    if (std::exchange(has_new_rules_, false)) reader_.rewind(tracked_, now);
     const bool activates = member_.active_at().value_or(Instant::max()) <= now.monotonic;
     if (activates) reader_.begin_broadcasts();
     // Before the jobs, since a farewell says which of them are done.
@@ -272,7 +247,7 @@ gossip::Gap LocalGroup::serve(bool may_read, Now now) {
         has_predecessor_ = true;
         member_.handle_update(update, now);
     });
-    follow_cut(now);
+    follow_start(now);
     if (activates) member_.activate(now);
     const gossip::Gap gap = next_gap(may_read && !cut_due_, now);
     has_unread_ = reader_.has_unread();
@@ -304,7 +279,7 @@ std::optional<Instant> LocalGroup::next_deadline() const {
     std::optional<Instant> next;
     for (const auto& due :
          {group_.next_deadline(), value_.due(), member_.active_at(), tell_dropped_at_,
-          tell_state_at_, farewell_due_, refetch_until_, cut_due_})
+          tell_state_at_, farewell_due_, refetch_until_, cut_due_, close_due_})
         if (due && !member_.has_left()) next = next ? std::min(*next, *due) : *due;
     return next;
 }
@@ -317,12 +292,6 @@ void LocalGroup::note_lost(std::uint64_t count, Instant now) {
 void LocalGroup::look_for_predecessor(bool has_left_values) {
     seeks_predecessor_ = true;
     has_predecessor_ = has_left_values;
-    cut_due_.reset();
-    // With `since` it has begun in the past, which only dates can tell.
-    if (began_.ms + 1 < made_at_.wall.ms) return;
-    gossip::Cut seen = node_.begin_replay({.notes_present = true}).present().seen;
-    if (seen.numbers.size() <= GroupCut::kStreamsMax) own_older_ = std::move(seen);
-    merge_own_cut();
 }
 
 std::uint64_t LocalGroup::take_dropped(Instant now) {
@@ -342,33 +311,31 @@ std::uint64_t LocalGroup::count_jobs_of_its_own() const {
 
 // ---- on disk, and for people --------------------------------------------------------------------
 
-// The next run announces this, so it has the measured lag of the clock, but no mere doubt.
-WallTime LocalGroup::saved_beginning() const {
-    return is_lag_measured_ ? announced_began_ : began_;
-}
-
-// The age is rounded down to a power of two, or the file would have to be written again each time.
-Bytes LocalGroup::save_cut(Instant now) const {
-    GroupCut cut = reader_.cut();
-    cut.began = saved_beginning();
-    const Duration age = std::min(now - std::min(cut.made_by, now), kCutToldFor);
-    cut.made_by = now - std::chrono::milliseconds(std::bit_floor(whole_ms(age)));
-    return cut.encode(now);
+// The date of an open start is unchecked, so all messages are stored as lying above its upper cut.
+Bytes LocalGroup::save_cut() const {
+    gossip::Start start = reader_.start();
+    if (start.is_open()) start.upper.emplace();
+    return start.encode();
 }
 
 // The two files are stored apart, so the cut may be that of an earlier beginning of the group.
-void LocalGroup::restore_cut(ByteView bytes, Instant now) {
-    if (auto cut = GroupCut::decode(bytes, now); cut && cut->began == began_)
-        reader_.cut() = std::move(*cut);
+void LocalGroup::restore_cut(ByteView bytes) {
+    const auto stored = gossip::Start::decode(bytes);
+    if (!stored || stored->date != reader_.start().date) return;
+    merge_cuts(*stored);
+    apply_start();
+    if (own_start_->lower && stored->lower) own_start_->lower = stored->lower;
+    if (!own_start_->lower && stored->upper) own_start_.reset();
     // A host that has stopped before it was told the cut still has to wait for it.
-    if (reader_.cut().older) cut_due_.reset();
+    if (stored->lower) cut_due_.reset();
 }
 
 void LocalGroup::save(ByteWriter& writer) const {
-    writer.u64(saved_beginning().ms);
+    writer.u64(reader_.start().best_date().ms);
     const bool is_complete = member_.has_left() && !has_unread_ && !untold_gap;
     writer.u8(static_cast<std::uint8_t>((is_complete ? 0U : kSavedGapRestarted) |
-                                        (untold_loss_ ? kSavedGapNeverCame : 0U)));
+                                        (untold_loss_ ? kSavedGapNeverCame : 0U) |
+                                        (own_start_ && own_start_->lower ? kSavedStartOpen : 0U)));
     writer.u16(static_cast<std::uint16_t>(used_at_.size()));
     for (const auto& [pattern, used_at] : used_at_) {
         writer.u8(static_cast<std::uint8_t>(pattern.size()));
@@ -379,12 +346,17 @@ void LocalGroup::save(ByteWriter& writer) const {
 }
 
 bool LocalGroup::restore(ByteReader& reader, Now now) {
-    began_.ms = reader.u64();
-    announced_began_ = began_;
-    own_began_.reset();
-    const unsigned gaps = reader.u8();
-    if ((gaps & ~kSavedGapNeverCame) != 0) untold_gap.reason = gossip::ReplayGap::restarted;
-    if ((gaps & kSavedGapNeverCame) != 0) untold_loss_.reason = gossip::ReplayGap::never_came;
+    const WallTime date{reader.u64()};
+    const unsigned flags = reader.u8();
+    reader_.start().opened = date;
+    adopt_date(date, now);
+    // The group is older than this daemon. So a start that was open closes no later than that,
+    // however far ahead the clock was that has given it the stored date.
+    own_start_ = {.began = now.monotonic, .is_shared = true};
+    if ((flags & kSavedStartOpen) != 0) own_start_->lower.emplace();
+    if ((flags & ~(kSavedGapNeverCame | kSavedStartOpen)) != 0)
+        untold_gap.reason = gossip::ReplayGap::restarted;
+    if ((flags & kSavedGapNeverCame) != 0) untold_loss_.reason = gossip::ReplayGap::never_came;
     for (unsigned left = reader.u16(); left > 0 && reader.ok(); --left) {
         patterns_.emplace_back(text_of(reader.bytes(reader.u8())));
         used_at_[patterns_.back()] = WallTime{reader.u64()};

@@ -31,8 +31,10 @@ public:
     static constexpr Duration kCutWait = std::chrono::seconds(1);
 
     // `left`: see api::GroupRecord.
-    LocalGroup(NodePort& node, std::string name, JobBudget& budget, WallTime began,
-               std::uint64_t left, Now now);
+    // Either begin() or restore() follows.
+    LocalGroup(NodePort& node, std::string name, JobBudget& budget, std::uint64_t left, Now now);
+    // If the values name a date, this host joins the group. Otherwise it begins it, so long ago.
+    void begin(Duration since, WallTime named_date, Now now);
 
     // Returns whether any is new here.
     bool add_patterns(const std::vector<std::string>& patterns, const Program& worker, Now now);
@@ -69,8 +71,8 @@ public:
     void save(ByteWriter& writer) const;
     bool restore(ByteReader& reader, Now now);
     // The cut has a file of its own.
-    Bytes save_cut(Instant now) const;
-    void restore_cut(ByteView bytes, Instant now);
+    Bytes save_cut() const;
+    void restore_cut(ByteView bytes);
     // True once after the cut has changed.
     bool take_cut_changed() { return std::exchange(is_cut_changed_, false); }
     // Adds what only a host of the group knows.
@@ -86,18 +88,13 @@ public:
 
 private:
     void track_patterns(Now now);
-    void follow_beginning(const Rosters& rosters, Now now);
-    bool has_heard_cut() const {
-        if (has_dropped_cut_) return reader_.cut().older.has_value();
-        return !group_.view().members().empty() && group_.view().is_agreed();
-    }
-    void follow_cut(Now now);
-    // Returns whether that has lowered the cut.
-    bool merge_own_cut();
-    bool may_have_begun_first(Now now) const;
+    void adopt_date(WallTime date, Now now);
+    bool merge_cuts(gossip::Start other);
+    void apply_start();
+    bool has_heard_cut() const;
+    void follow_start(Now now);
     // Both counts can have the same messages.
     std::uint64_t left_behind() const { return std::max(left_behind_, skipped_by_date_); }
-    WallTime saved_beginning() const;
     api::GroupState count_jobs(Instant now) const;
     void tell_state(Now now);
     gossip::Gap next_gap(bool may_read, Now now);
@@ -107,12 +104,6 @@ private:
     void end_refetch_if_due(Instant now);
 
     NodePort& node_;
-    WallTime began_;
-    // All hosts adopt the earliest beginning for good, so a clock in doubt announces a later one.
-    WallTime announced_began_{UINT64_MAX};
-    std::optional<WallTime> own_began_;  // by the clock at `made_at_`; none if it was restored
-    bool is_clock_confirmed_ = false;
-    bool is_lag_measured_ = false;  // what announced_began_ adds to began_ is no mere doubt
     LocalMember member_;
     Group& group_ = member_.group();
     JobReader reader_{node_, group_.jobs()};
@@ -134,13 +125,14 @@ private:
     std::optional<Instant> farewell_due_;
     std::optional<Instant> tell_state_at_;
     std::optional<Instant> refetch_until_;
-    // What this host had when it began the group. If another one has dated its beginning earlier,
-    // that may be a wrong clock, so only a cut that is also older by uptime takes its place.
-    std::optional<gossip::Cut> own_older_;
-    std::optional<GroupCut> early_cut_;  // it has overtaken the value that names its beginning
-    WallTime cut_told_for_;              // the beginning at which this host last had a lower cut
+    // This host's own start, until it closes. On a host that only joins, it has no lower cut.
+    std::optional<gossip::Start> own_start_;
+    std::optional<Instant> close_due_;
+    // The minimum of all cuts so far, with the earliest date that has come with a lower cut.
+    gossip::Start cuts_;
+    std::optional<gossip::Start> early_cut_;  // it has overtaken the value that names its date
+    WallTime cut_told_for_;                   // the date at which this host last had a lower cut
     std::optional<Instant> cut_due_ = made_at_.monotonic + kCutWait;
-    std::int64_t clock_lag_ms_ = 0;  // behind the neighbours
     std::uint64_t told_revision_ = UINT64_MAX;
     std::uint64_t recently_lost_ = 0;
     std::uint64_t left_behind_ = 0;
@@ -151,9 +143,6 @@ private:
     bool seeks_predecessor_ = false;
     bool has_predecessor_ = false;
     bool is_cut_changed_ = false;
-    bool has_dropped_cut_ = false;  // as another host has begun earlier
-    bool lacks_own_cut_ = false;    // since then, own_older_ has not been merged
-    bool has_taken_heads_ = false;
     bool has_unread_ = false;
     bool has_new_rules_ = false;
     std::vector<std::string> restored_patterns_;  // until the first follow()

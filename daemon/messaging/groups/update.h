@@ -180,7 +180,7 @@ struct GroupUpdate {
     JobRanges stopped{};  // they are cancelled, and their workers are to end them
 
     // An update may also end here.
-    Bytes cut{};                                    // a GroupCut, in a snapshot or a farewell
+    Bytes cut{};                                    // a gossip::Start, in a snapshot or a farewell
     std::optional<std::uint32_t> granted_ago_ms{};  // see GrantLimits::since_last_grant()
 
     MemberId hub = 0;  // of a star: this member is to pass `jobs` on to all others

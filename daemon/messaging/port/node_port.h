@@ -18,6 +18,7 @@
 #include "daemon/gossip/types/portable_batch.h"
 #include "daemon/gossip/types/replay.h"
 #include "daemon/gossip/types/snapshot.h"
+#include "daemon/gossip/types/start.h"
 #include "daemon/gossip/types/sync.h"
 #include "daemon/gossip/types/value.h"
 
@@ -96,6 +97,10 @@ public:
     virtual Duration reach_back(Duration since, const gossip::ReplayFilter& /*filter*/) const {
         return since;
     }
+    // For the start of a reader: see Engine. Without a network a start stays open.
+    virtual gossip::Cut lower_cut(const gossip::ReplayStart& from, bool is_shared) const = 0;
+    virtual bool close_start(gossip::Start& start) const = 0;
+    virtual Duration age_of(WallTime date) const = 0;
     // For the backlogs of durable subscriptions: see Engine.
     virtual std::unique_ptr<const gossip::OpenedBatch> reopen_batch(const crypto::Uid& /*uid*/,
                                                                     const Bytes& /*bytes*/) const {

@@ -19,10 +19,9 @@ class Since(Case):
         eventually(lambda: b.call("status")["counters"]["messages_delivered"] == 6, "six messages")
         with b.api() as from_time, b.api() as from_id:
             from_time.call("subscribe", topics=["jobs"], since=60)
-            self.assertEqual(payloads(from_time, 5), [b"0", b"1", b"2", b"3", b"4"])
             from_id.call("subscribe", topics=["jobs"], since=sent[2])
             a.call("publish", b"5", topic="jobs")
-            self.assertEqual(payloads(from_time, 1), [b"5"])
+            self.assertEqual(payloads(from_time, 6), [b"0", b"1", b"2", b"3", b"4", b"5"])
             self.assertEqual(payloads(from_id, 3), [b"3", b"4", b"5"])
             self.assertTrue(from_time.is_silent(0.3) and from_id.is_silent(0.1), "something more")
 

@@ -79,6 +79,13 @@ public:
                               std::size_t& looks) const override {
         return engine_.replay(cursor, filter, looks);
     }
+    gossip::Cut lower_cut(const gossip::ReplayStart& from, bool is_shared) const override {
+        return engine_.lower_cut(from, is_shared, now());
+    }
+    bool close_start(gossip::Start& start) const override {
+        return engine_.close_start(start, now());
+    }
+    Duration age_of(WallTime date) const override { return engine_.age_of(date, now()); }
     gossip::ReplayState state_of(const gossip::Cursor& cursor) const override {
         return engine_.state_of(cursor);
     }

@@ -195,11 +195,12 @@ TEST_CASE("a message from just before a group began is no job after the first ho
     CHECK(scene.starts(1) == 1);
 }
 
-TEST_CASE("a host that begins a group again after a crash does no job from before the group",
+TEST_CASE("a group that is begun again after a crash does an earlier job only if its date is wrong",
           "[sim][programs][group_clocks]") {
     GroupScene scene;
-    // By its date, this message is newer than the group.
-    scene.set_clock_error(1, 1min);
+    // By a clock that is ahead, this message is newer than the group.
+    const bool is_ahead = GENERATE(false, true);
+    scene.set_clock_error(1, is_ahead ? 1min : 0min);
     scene.publish(1, 1h);
     scene.network.run_for(1s);
     scene.set_clock_error(1, 0s);
@@ -217,8 +218,27 @@ TEST_CASE("a host that begins a group again after a crash does no job from befor
     scene.network.run_for(15s);
     scene.publish(0, 1h, 2);
     scene.network.run_for(5s);
-    CHECK(scene.starts(0) == 0);
+    CHECK(scene.starts(0) == (is_ahead ? 1 : 0));
     CHECK(scene.starts(1) == 1);
+}
+
+TEST_CASE(
+    "a group that began without its network does the job of a neighbour whose clock is behind",
+    "[sim][programs][group_clocks]") {
+    GroupScene scene;
+    scene.set_clock_error(0, -1min);
+    for (const std::size_t host : {1U, 2U, 3U, 4U}) scene.network.kill(host, Stop::power_cut);
+    scene.network.run_for(10s);
+    scene.network.partition({{1}});
+    scene.network.restart(1);
+    scene.start_worker(1);
+    scene.network.run_for(1s);
+    // This job lies below the upper cut, and is dated before the group by the worker's clock.
+    scene.publish(0, 1h);
+    scene.network.run_for(5s);
+    scene.network.heal();
+    scene.network.run_for(60s);
+    CHECK(scene.starts(0) == 1);
 }
 
 TEST_CASE("a group does no job from before it began when its hosts' clocks are put right",

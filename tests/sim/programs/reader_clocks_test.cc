@@ -116,6 +116,92 @@ TEST_CASE("every repeat after an unknown id is flagged, although the reader resu
     CHECK(std::ranges::count(repeats, false, &ReaderHistory::Receipt::may_repeat) == 0);
 }
 
+TEST_CASE("an ordered reader resumes behind a message that its host still holds back",
+          "[sim][programs][reader_clocks]") {
+    constexpr std::size_t kPublisher = OrdersScene::kPublisher;
+    constexpr std::size_t kReader = OrdersScene::kReader;
+    const bool host_restarts = GENERATE(false, true);
+    CAPTURE(host_restarts);
+    OrdersScene scene(3);
+    Network& network = scene.network;
+    ReadingProgram& program = scene.read(ReaderHistory::Kind::resuming);
+    network.run_for(1s);
+
+    // The first messages of a run wait for news of the run before. This reader asks for no order.
+    network.stop_and_wait(kPublisher);
+    network.restart(kPublisher);
+    network.run_for(300ms);
+    scene.publish(2);
+    REQUIRE(network.run_until([&] { return program.reader().seen.size() == 2; }, 500ms));
+    program.is_stopped = true;
+    scene.hosts.wake(kReader);
+    scene.publish(1);
+    scene.publish(1, {2, "orders", 1h});  // another publisher's, which is not held back
+    if (host_restarts) {
+        network.stop_and_wait(kReader);
+        network.restart(kReader);
+    }
+    const Now now = scene.hosts.daemon(kReader)->now();
+    REQUIRE(network.engine(kReader).begin_replay({.in_order = true}, now).position() <
+            network.engine(kReader).begin_replay({}, now).position());
+
+    scene.hosts.history().readers.front().in_order = true;
+    scene.set_stopped(program, false);
+    scene.publish(1);
+    network.run_for(10s);
+    CHECK_THAT(OrdersScene::received_by(program),
+               Catch::Matchers::UnorderedEquals(OrdersScene::Numbers{0, 1, 2, 3, 4}));
+    CHECK(program.reader().gaps.empty());
+    CHECK(std::ranges::count(program.reader().receipts, true,
+                             &ReaderHistory::Receipt::may_repeat) == 0);
+}
+
+// Routes bring no history that a reader has not asked for.
+TEST_CASE(
+    "a durable reader that begins just after a crash gets no older message, nor after the next",
+    "[sim][programs][reader_clocks][flood]") {
+    constexpr std::size_t kReader = OrdersScene::kReader;
+    OrdersScene scene(3);
+    Network& network = scene.network;
+    network.kill(kReader, Stop::power_cut);
+    scene.publish(3);
+    network.run_for(5s);
+    network.restart(kReader);
+    const ReadingProgram& program = scene.read(ReaderHistory::Kind::durable);
+    network.run_for(5s);
+    network.kill(kReader, Stop::power_cut);
+    const auto orders = scene.publish(1);
+    network.restart(kReader);
+    network.run_for(10s);
+    CHECK(OrdersScene::received_by(program) == orders);
+}
+
+TEST_CASE("a reader that began with the clock hours ahead and no network misses no later message",
+          "[sim][programs][reader_clocks]") {
+    using enum ReaderHistory::Kind;
+    constexpr std::size_t kReader = OrdersScene::kReader;
+    const auto kind = GENERATE(durable, worker);
+    const bool host_restarts = GENERATE(false, true);
+    CAPTURE(kind, host_restarts);
+    OrdersScene scene(3);
+    Network& network = scene.network;
+    network.stop_and_wait(kReader);
+    network.fabric().set_group(kReader, 1);
+    network.set_clock_offset(kReader, 2h / 1ms);
+    network.restart(kReader);
+    const ReadingProgram& program = scene.read(kind);
+    network.run_for(5s);
+    const auto orders = scene.publish(2);
+    network.run_for(5s);
+
+    if (host_restarts) network.stop_and_wait(kReader);
+    network.set_clock_offset(kReader, 0);
+    if (host_restarts) network.restart(kReader);
+    scene.plug_in();
+    network.run_for(30s);
+    CHECK_THAT(OrdersScene::received_by(program), Catch::Matchers::UnorderedEquals(orders));
+}
+
 TEST_CASE("a reader resumes by id once the clock that was ahead after a crash is right again",
           "[sim][programs][reader_clocks]") {
     OrdersScene scene(3);

@@ -29,8 +29,8 @@ bool has_gap(const ReaderHistory& reader, ReplayGap reason, Instant from, Instan
 
 // ---- too early
 
-// Whether the group's first host had the job when the group began. A worker that starts during a
-// fault may begin the group a second time, and then its host counts as a first one too.
+// Whether every host that began the group had the job at that time. A worker that starts during a
+// fault may begin the group a second time.
 bool precedes_group(const History& history, const MessageHistory& job, Instant started) {
     bool has_first_host = false;
     for (const ReaderHistory& worker : history.readers) {
@@ -44,9 +44,8 @@ bool precedes_group(const History& history, const MessageHistory& job, Instant s
         if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
         const bool has_forgotten =
             !job.is_kept() && touches(history.hosts[worker.host].down, arrived, asked);
-        if (asked > *history.group_began) continue;
         if (has_forgotten) return false;
-        has_first_host = true;
+        has_first_host |= asked <= *history.group_began;
     }
     return has_first_host;
 }

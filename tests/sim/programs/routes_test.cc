@@ -869,7 +869,7 @@ TEST_CASE("a crashed publisher gets its routed and flooded messages back in thei
     CHECK(reader.seen.at(1).place < reader.seen.at(2).place);
 }
 
-// A name that began without a network is dated by the clock, so it gets older messages here.
+// A name whose start has never closed has no upper cut, so it gets older messages here.
 TEST_CASE("after a crash, a message behind a later one of another route or run is flagged",
           "[sim][programs][routes]") {
     Hosts hosts(with_routes());
@@ -887,6 +887,7 @@ TEST_CASE("after a crash, a message behind a later one of another route or run i
         hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::durable, host, {"orders"}, true})
             .reader();
     network.run_for(1s);
+    boot_offline(network, host);
     plug_in(network, host);
     hosts.publish({0, "orders", 1h});
     network.run_for(5s);

@@ -37,8 +37,8 @@ struct Findings {
 void check_losses(const History& history, Findings& findings);
 
 //   unwanted   Nothing comes that is for other topics or hosts.
-//   early      A group does no job that its first host had when it began. In a calm network nothing
-//              comes from over two seconds before its reader began.
+//   early      A group does no job that every host which began it had at that time. In a calm
+//              network nothing comes from over two seconds before its reader began.
 //   repeat     Nothing comes twice without a cause, and nothing confirmed comes again.
 //   order      An ordered reader gets a connection's messages as they were published, or else with
 //              the flag.

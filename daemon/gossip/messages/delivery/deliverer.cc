@@ -270,7 +270,7 @@ ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::si
                 looks -= std::min(looks - 1, content_.sections.size());
         }
         if (replayed_.empty() && filter.note_skipped) filter.note_skipped(batch);
-        return !replayed_.empty();
+        return replayed_.empty() ? nullptr : &replayed_.front();
     };
     ReplayStep step = deliveries_.step(cursor, filter, looks, std::cref(yields));
     for (Delivery& delivery : replayed_) delivery.may_repeat |= step.may_repeat;

@@ -86,28 +86,6 @@ bool extend_gap(Gap& gap, const Gap& more) {
     return true;
 }
 
-Present present_of(const Progress& progress, const Shelf& shelf, Instant now) {
-    Present present;
-    for (const auto& [uid, mark] : shelf.marks()) {
-        const KeptStatement* const kept = shelf.find(uid);
-        if (kept == nullptr || !kept->is_message()) continue;
-        std::uint64_t& last =
-            present.seen.numbers[{kept->says.publisher, kept->says.epoch | Cut::kDurableEpoch}];
-        last = std::max(last, kept->says.seq);
-    }
-    Cut heads = present.seen;
-    for (const auto* each = progress.changed_after(0); each != nullptr;
-         each = progress.changed_after(each->second.changed)) {
-        const auto& [key, entry] = *each;
-        if (now - entry.grown_at >= kLifetimeMax) continue;
-        heads.numbers[{key.publisher, key.epoch}] = entry.head;
-        if (entry.verified_to > 0)
-            present.seen.numbers[{key.publisher, key.epoch}] = entry.verified_to;
-    }
-    if (progress.has_heard_heads()) present.heads = std::move(heads);
-    return present;
-}
-
 Instant last_added_to(const DeliveryLog& log) {
     return log.size() == 0 ? Instant::min() : log.entries().back().at;
 }
@@ -168,6 +146,7 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
             ? !batch.is_routed && batch.spared_at < progress_.joined_at().value_or(now)
             : progress != nullptr && may_predate_join(batch, *progress);
     bytes_since_look_back_ += batch.byte_count;
+    entry.arrived_number = arrived_.end();
     arrived_.add(entry, now);
     order_.add(stream,
                {header.seq, header.flags, header.created_ms, batch.is_history,
@@ -176,8 +155,13 @@ void Deliveries::add(const StoredBatch& batch, const BatchContent& content, Stre
 }
 
 void Deliveries::add_kept(const KeptMessage& message, Now now) {
-    for (DeliveryLog* const log : {&arrived_, &ordered_})
-        log->add(entry_of_kept(message, now.monotonic, now), now.monotonic);
+    DeliveryLog::Entry entry = entry_of_kept(message, now.monotonic, now);
+    // A durable message has no number in a stream, so only the time of its arrival can tell.
+    const bool is_own = message.publisher == core_.self_id && message.epoch == core_.epoch;
+    entry.predates_join =
+        !is_own && (core_.sync.kept != SyncStage::current || progress_.was_joining(now.monotonic));
+    entry.arrived_number = arrived_.end();
+    for (DeliveryLog* const log : {&arrived_, &ordered_}) log->add(entry, now.monotonic);
 }
 
 void Deliveries::note_withdrawn(const crypto::Uid& kept) {
@@ -210,6 +194,7 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now) {
     for (const std::string& pattern : missed.topics)
         topics.add(pattern, StreamTopics::kClassesMax, 1);
     entry.topics = PackedTopics(topics);
+    entry.arrived_number = arrived_.end();
     arrived_.add(entry, now);
     ordered_.add(entry, now);
 }
@@ -238,7 +223,6 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
     cursor.position_ = position_at(log.end());
     cursor.late_batches_ = late_batches_;
     if (start.ends_now) cursor.end_ = log.end();
-    if (start.notes_present) cursor.present_ = present_of(progress_, kept_.shelf(), now);
     if (start.after) {
         const DeliveryLog::Entry* const entry = log.find(start.after->uid);
         // What came behind it before a crash may have come again before it.
@@ -251,7 +235,7 @@ Cursor Deliveries::begin(const ReplayStart& start, Instant now) const {
             if (!start.takes_late)
                 cursor.doubts_to_ =
                     std::max(cursor.doubts_to_, entry->is_displaced ? log.end() : entry->reread_to);
-        } else {
+        } else if (!resume_after_held(cursor, *start.after)) {
             cursor.position_ = position_at(0);
             cursor.began_ = now;  // the gap has said it all
             if (!start.takes_late) cursor.doubts_to_ = log.end();
@@ -285,6 +269,61 @@ void Deliveries::resume_after(Cursor& cursor, const DeliveryLog::Entry& entry,
     if (late->read_at.last != late->read_at.first) cursor.doubts_to_ = ordered_.end();
 }
 
+// An ordered reader may name a message that has arrived and is still held back, as when it has the
+// id from the publisher. It then gets what has arrived behind that message, in order.
+bool Deliveries::resume_after_held(Cursor& cursor, const MessageId& id) const {
+    const DeliveryLog::Entry* const entry = cursor.in_order_ ? arrived_.find(id.uid) : nullptr;
+    const auto is_it = [&](const PublisherOrder::HeldBatch& held) { return held.uid == id.uid; };
+    if (entry == nullptr || entry->is_displaced || std::ranges::none_of(order_.held(), is_it))
+        return false;
+    const DeliveryLog::Entry* const first = ordered_.at_or_after(ordered_.first_since(entry->at));
+    cursor.position_ = position_at(first == nullptr ? ordered_.end() : first->number);
+    cursor.arrived_from_ =
+        position_at(entry->number, std::min(id.index, entry->message_count - 1) + 1);
+    cursor.gap_ = {};
+    // The reader may have had this one as a repeat, and with it all that has arrived so far.
+    if (entry->reread_to != 0 && !cursor.takes_late_)
+        cursor.doubts_to_ = ordered_.end() + order_.size();
+    return true;
+}
+
+// Returns the batch's stream and number as a Cut has them. The number is 0 if the batch has gone.
+std::pair<Cut::Stream, std::uint64_t> Deliveries::number_of(const DeliveryLog::Entry& entry,
+                                                            bool is_shared) const {
+    if (const KeptMessage* const kept = entry.is_kept ? kept_.find_delivered(entry.uid) : nullptr) {
+        if (is_shared) return {{kept->publisher, kept->epoch | Cut::kDurableEpoch}, kept->seq};
+        const Shelf::Mark& mark = *kept_.shelf().mark_of(entry.uid);
+        return {{crypto::NodeId{}, mark.epoch | Cut::kDurableEpoch}, mark.number};
+    }
+    if (const StoredBatch* const batch = batch_of(entry))
+        return {{batch->header.publisher, batch->header.epoch}, batch->header.seq};
+    const Refetch::Batch* const awaited = refetch_.find(entry.uid);
+    if (awaited == nullptr) return {};
+    return {{awaited->stream.publisher, awaited->stream.epoch}, awaited->seq};
+}
+
+// Only numbers with a signature count, since a neighbour's false head would withhold messages.
+Cut Deliveries::lower_cut(const ReplayStart& from, bool is_shared, Instant now) const {
+    Cut cut;
+    const std::uint64_t first = begin(from, now).position_.number_;
+    for (const DeliveryLog::Entry& entry : log_of(from.in_order).entries()) {
+        const auto [stream, number] = number_of(entry, is_shared);
+        entry.number < first ? cut.raise(stream, number) : cut.exclude(stream, number);
+    }
+    if (from.since && !from.after) return cut;
+    for (const auto* each = progress_.changed_after(0); each != nullptr;
+         each = progress_.changed_after(each->second.changed)) {
+        const auto& [key, entry] = *each;
+        const Cut::Stream stream{key.publisher, key.epoch};
+        // A reader that gives an id has yet to get the lower numbers that are still on their way.
+        if (const auto hole = entry.first_owed_hole(); from.after && hole)
+            cut.exclude(stream, hole->first);
+        else if (!from.after && now - entry.grown_at < kLifetimeMax)
+            cut.raise(stream, entry.verified_to);
+    }
+    return cut;
+}
+
 ReplayState Deliveries::state_of(const Cursor& cursor) const {
     if (cursor.position_.log_ != id_ || cursor.gap_ ||
         (!cursor.passed_.empty() && cursor.late_batches_ != late_batches_))
@@ -306,6 +345,7 @@ void Deliveries::follow_changes(Cursor& cursor) const {
         cursor.unfinished_.clear();
         cursor.passed_.clear();
         cursor.ahead_ = {};
+        cursor.arrived_from_ = {};
         cursor.waits_at_ = 0;
     }
     // Not in the middle of a batch, whose first messages would come twice.
@@ -387,8 +427,11 @@ const DeliveryLog::Entry* Deliveries::entry_at(const Position& position) const {
 
 std::uint32_t Deliveries::first_unread(const Cursor& cursor, const DeliveryLog::Entry& entry) {
     const Position& from = cursor.has_revisited_ ? cursor.revisit_ : cursor.position_;
-    return std::max(from.number_ == entry.number ? from.index_ : 0,
-                    cursor.has_revisited_ ? 0 : cursor.ahead_.index_in(entry.number));
+    const Position& had = cursor.arrived_from_;
+    if (entry.arrived_number < had.number_) return UINT32_MAX;
+    return std::max({from.number_ == entry.number ? from.index_ : 0,
+                     had.number_ == entry.arrived_number ? had.index_ : 0,
+                     cursor.has_revisited_ ? 0 : cursor.ahead_.index_in(entry.number)});
 }
 
 // Readers get a fetched batch at different places, so it is no place to keep on disk.
@@ -402,8 +445,8 @@ bool Deliveries::follows_open(const Cursor& cursor, const DeliveryLog::Entry& en
     return cursor.gap_ || !cursor.passed_.empty() || is_fetched_late(cursor, entry);
 }
 
-bool Deliveries::yields(const Cursor& cursor, const DeliveryLog::Entry& entry,
-                        const Load& load) const {
+const Delivery* Deliveries::first_yielded(const Cursor& cursor, const DeliveryLog::Entry& entry,
+                                          const Load& load) const {
     const std::uint32_t index = first_unread(cursor, entry);
     const bool is_open = follows_open(cursor, entry);
     if (!entry.is_kept) return load(entry, {batch_of(entry)->header, entry.uid, is_open}, index);
@@ -539,14 +582,29 @@ bool Deliveries::is_unread_expiring(const Cursor& cursor, const ReplayFilter& fi
     });
 }
 
+Start::Verdict Deliveries::judge(const DeliveryLog::Entry& entry, const Delivery& first,
+                                 const Start& start) const {
+    // Like any subscriber, a name gets the history that a new host fetches for the first time.
+    const bool may_be_old = first.spared_at != Instant::max()
+                                ? first.spared_at < start.began
+                                : (start.is_shared || first.may_repeat) &&
+                                      (entry.at < start.began || entry.predates_join);
+    const Start::Verdict verdict =
+        start.judge(first, may_be_old, core_.config.flood.clock_skew_max);
+    // If it came as news, the time of its arrival has confirmed its date.
+    const bool is_confirmed = verdict == Start::Verdict::history_by_date && !entry.predates_join;
+    return is_confirmed ? Start::Verdict::history : verdict;
+}
+
+void Deliveries::wait(Cursor& cursor) const {
+    cursor.waits_at_ = changes_;
+    tick_at_ = tick_at_.value_or(now_ + kTick);
+}
+
 ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const {
     ReplayStep step;
     step.batch = position_at(entry.number);
     step.follows_open = follows_open(cursor, entry);
-    step.predates_join = entry.predates_join;
-    if (const StoredBatch* const batch = entry.predates_join ? batch_of(entry) : nullptr)
-        step.predates_start = progress_.predates_start(
-            {batch->header.publisher, batch->header.epoch}, batch->header.seq);
     // What was fetched from a route comes late, but is as old.
     step.may_repeat =
         entry.number < cursor.doubts_to_ || (cursor.doubts_to_ != 0 && !entry.is_kept &&
@@ -589,17 +647,26 @@ ReplayStep Deliveries::step(Cursor& cursor, const ReplayFilter& filter, std::siz
                                 (!entry->is_kept || entry->at >= cursor.kept_from_);
         if (has_unread && (waits_for_refetch(cursor, *entry, filter) ||
                            waits_for_earlier(cursor, *entry, filter))) {
-            cursor.waits_at_ = changes_;
-            tick_at_ = tick_at_.value_or(now_ + kTick);
+            wait(cursor);
             break;
         }
         const bool is_declined = filter.takes_expired && retained_.is_held_over(entry->uid) &&
                                  !filter.takes_expired(entry->uid);
         if (has_unread && (is_declined || (!is_there(*entry) && !may_read_copy(cursor, *entry)))) {
             if (!note_missing(cursor, *entry, filter)) break;
-        } else if (has_unread && yields(cursor, *entry, load)) {
+        } else if (const Delivery* const first =
+                       has_unread ? first_yielded(cursor, *entry, load) : nullptr) {
             if (cursor.gap_) break;
+            using enum Start::Verdict;
+            const auto verdict =
+                filter.start == nullptr ? deliver : judge(*entry, *first, *filter.start);
+            if (verdict == undecided && !is_unread_expiring(cursor, filter)) {
+                wait(cursor);
+                break;
+            }
             step = hand_over(cursor, *entry);
+            step.is_history_by_date = verdict == history_by_date;
+            step.is_history = verdict == history || step.is_history_by_date;
             pass(cursor, *entry);
             --looks;
             return step;
@@ -759,7 +826,8 @@ void Deliveries::restore_kept(const PastDeliveries& past, Now now) {
         const Instant at = std::max(times.back(), last_added_to(arrived_));
         times.pop_back();
         DeliveryLog::Entry entry = entry_of_kept(kept_.shelf().find(mark->uid)->says, at, now);
-        entry.is_displaced = true;
+        entry.is_displaced = entry.predates_join = true;
+        entry.arrived_number = arrived_.end();
         if (!kept_.shelf().find(mark->uid)->is_message()) entry.topics = {};
         arrived_.restore(entry);
         ordered_.restore(entry);
@@ -795,6 +863,7 @@ void Deliveries::restore(const PastDeliveries& past, bool has_neighbours, Now no
         entry.predates_join = true;
         entry.first_read_at = 1;  // as far as is known
         entry.reread_to = batch.was_reread ? restored_end : 0;
+        entry.arrived_number = arrived_.end();
         entry.number = arrived_.restore(entry);
     }
     await(past, entries);

@@ -12,6 +12,7 @@
 #include "daemon/gossip/messages/delivery/retained_batches.h"
 #include "daemon/gossip/statements/durable/kept.h"
 #include "daemon/gossip/types/replay.h"
+#include "daemon/gossip/types/start.h"
 
 namespace hearsay::gossip {
 
@@ -99,10 +100,12 @@ public:
     void note_neighbour(Instant now);
 
     // Is given each batch that is there, with the index of its first unread message. It returns
-    // whether that has yielded messages.
-    using Load = std::function<bool(const DeliveryLog::Entry& entry, const ReplayBatch& batch,
-                                    std::uint32_t from)>;
+    // the first message that this has yielded, or null.
+    using Load = std::function<const Delivery*(const DeliveryLog::Entry& entry,
+                                               const ReplayBatch& batch, std::uint32_t from)>;
     Cursor begin(const ReplayStart& start, Instant now) const;
+    // See Engine.
+    Cut lower_cut(const ReplayStart& from, bool is_shared, Instant now) const;
     ReplayState state_of(const Cursor& cursor) const;
     // Moves on until a batch yields messages, a gap is to be told first, or `looks` batches have
     // been looked at, which is counted down. Fills in all of the step but its messages.
@@ -139,6 +142,7 @@ private:
     void retain(StoredBatch& batch, bool is_expired);
     void retain_restored(ByteView content, const DeliveryLog::Entry& entry, Instant now);
     void resume_after(Cursor& cursor, const DeliveryLog::Entry& entry, std::uint32_t index) const;
+    bool resume_after_held(Cursor& cursor, const MessageId& id) const;
     static std::uint32_t first_unread(const Cursor& cursor, const DeliveryLog::Entry& entry);
     bool has_finished(const DeliveryLog::Entry& entry, const ReplayFilter& filter) const;
     bool waits_for_refetch(Cursor& cursor, const DeliveryLog::Entry& entry,
@@ -149,6 +153,11 @@ private:
                             bool looks_back = false) const;
     bool is_fetched_late(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     bool follows_open(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
+    std::pair<Cut::Stream, std::uint64_t> number_of(const DeliveryLog::Entry& entry,
+                                                    bool is_shared) const;
+    Start::Verdict judge(const DeliveryLog::Entry& entry, const Delivery& first,
+                         const Start& start) const;
+    void wait(Cursor& cursor) const;
     ReplayStep hand_over(const Cursor& cursor, const DeliveryLog::Entry& entry) const;
     void await(const PastDeliveries& past, const std::vector<DeliveryLog::Entry>& entries);
     void append_restored(const DeliveryLog::Entry& held, Instant now);
@@ -162,7 +171,8 @@ private:
     void pass(Cursor& cursor, const DeliveryLog::Entry& entry) const;
     bool note_missing(Cursor& cursor, const DeliveryLog::Entry& entry,
                       const ReplayFilter& filter) const;
-    bool yields(const Cursor& cursor, const DeliveryLog::Entry& entry, const Load& load) const;
+    const Delivery* first_yielded(const Cursor& cursor, const DeliveryLog::Entry& entry,
+                                  const Load& load) const;
     bool may_come_back(const DeliveryLog::Entry& entry) const {
         return entry.is_awaited && awaits_any() && entry.deadline > now_;
     }

@@ -45,12 +45,13 @@ public:
             0;  // of a loss: see Deliveries::add_loss(); 0: it is for all
         // Empty: nobody misses it. A pattern's number is the index behind its last message.
         PackedTopics topics{};
-        bool predates_join = false;  // see ReplayStep
+        bool predates_join = false;  // it may have existed when this host found its network
         // The log's end() when a reader first got a message of it, for LateBatches. 0: none has.
         mutable std::uint64_t first_read_at = 0;
         // A reader with an unknown id got it while it read the entries below this number again. A
         // reader that resumes here may be that one. 0: none did.
         mutable std::uint64_t reread_to = 0;
+        std::uint64_t arrived_number = 0;  // its number in the log of arrivals
 
         // No batch: here message_count - 1 messages or more were found missing. Its uid begins with
         // eight zero bytes, so it is saved like a batch.

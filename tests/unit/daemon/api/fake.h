@@ -191,6 +191,13 @@ public:
         }
         return {};
     }
+    gossip::Cut lower_cut(const gossip::ReplayStart& from, bool is_shared) const override {
+        return engine ? engine->lower_cut(from, is_shared, engine_now) : gossip::Cut{};
+    }
+    bool close_start(gossip::Start& start) const override {
+        return engine && engine->close_start(start, engine_now);
+    }
+    Duration age_of(WallTime) const override { return {}; }
     gossip::ReplayState state_of(const gossip::Cursor& cursor) const override {
         if (engine != nullptr) return engine->state_of(cursor);
         return passed_by(cursor) < stored.size() ? gossip::ReplayState::readable

@@ -11,7 +11,11 @@ namespace {
 using namespace std::chrono_literals;
 
 struct ReadingGroup {
-    ReadingGroup() { reader.rewind({}, began, lan.now()); }
+    ReadingGroup() {
+        reader.start().began = lan.now().monotonic;
+        reader.start().date = lan.now().wall;
+        reader.rewind({}, lan.now());
+    }
     // Reads as far as it can.
     bool reads_a_gap() {
         bool has_gap = false;
@@ -26,7 +30,6 @@ struct ReadingGroup {
     host::JobBudget budget;
     host::JobTable jobs{budget};
     host::JobReader reader{node, jobs};
-    const WallTime began = lan.now().wall;
 };
 
 TEST_CASE_METHOD(ReadingGroup,
@@ -49,10 +52,10 @@ TEST_CASE_METHOD(ReadingGroup,
     publish(unread, 1s);
     store.run_for(10s);
     publish(later, 1h);
-    if (is_rewound) reader.rewind({}, began, lan.now());
+    if (is_rewound) reader.rewind({}, lan.now());
     CHECK(reads_a_gap() == (unread > 0));
     CHECK(jobs.open().size() == read_first + later);
-    reader.rewind({}, began, lan.now());
+    reader.rewind({}, lan.now());
     CHECK_FALSE(reads_a_gap());
 }
 
@@ -64,7 +67,7 @@ TEST_CASE_METHOD(ReadingGroup, "the batch that has filled the table is no gap af
     }
     REQUIRE_FALSE(reads_a_gap());
     REQUIRE(jobs.readable_count() == host::JobTable::kReadableMax);
-    reader.rewind({}, began, lan.now());
+    reader.rewind({}, lan.now());
     store.run_for(30s);
     jobs.handle_timeout(lan.now());
     REQUIRE(reader.has_more());
