@@ -23,6 +23,15 @@ void make_folders_of(const std::string& database) {
 
 }  // namespace
 
+// Release 0.6.0 may open the file next, and would run each job that still has a row.
+JobFile::~JobFile() {
+    try {
+        if (store_ && store_->delete_deferred()) update_mark();
+    } catch (const SqliteError&) {
+        store_->freeze(true);
+    }
+}
+
 QueueDisk::Outcome JobFile::run(const QueueFile& file, const QueueDisk::Work& work) {
     QueueDisk::Outcome outcome;
     bool is_in_salvage = false;  // so a failure says nothing about the database

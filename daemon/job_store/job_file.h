@@ -18,6 +18,9 @@ public:
 
     JobFile(const std::string& path, std::function<std::uint64_t()> free_bytes)
         : path_(path), free_bytes_(std::move(free_bytes)), salvage_(path) {}
+    ~JobFile();
+    JobFile(const JobFile&) = delete;
+    JobFile& operator=(const JobFile&) = delete;
 
     QueueDisk::Outcome run(const QueueFile& file, const QueueDisk::Work& work);
     // See Sqlite::freeze().

@@ -16,8 +16,6 @@ class JobLines {
 public:
     // It counts as waiting, and no reader finds it.
     static constexpr std::uint64_t kFollowerPlace = 0;
-    // Counting so many blocked keys takes about 20 ms.
-    static constexpr std::uint64_t kBlockedCountMax = 100'000;
 
     // `last_place` is the store's counter of places.
     JobLines(Sqlite& database, std::uint64_t& last_place)
@@ -29,7 +27,10 @@ public:
     bool exist() const { return exist_; }
     // No open job has a higher stamp.
     std::uint64_t highest_stamp() const { return highest_stamp_; }
-    bool has_followers();
+    // No job with a higher place has another of its key behind it.
+    std::uint64_t last_leader_place() const { return last_leader_place_; }
+    // The job that has got the last place may have another behind it.
+    void note_leader() { last_leader_place_ = last_place_; }
 
     // Whether a new job of this key would be the first of its line, whatever its stamp.
     bool is_empty(std::string_view key);
@@ -48,14 +49,18 @@ public:
     void reorder(std::string_view key);
 
     std::optional<BlockedLines> find_blocked();
-    // See JobStore::longest_lines().
-    std::vector<LineLength> find_longest(std::uint64_t limit);
+    // Returns so many of the longest lines and of the blocked ones, in any order.
+    std::vector<LineLength> find_longest(std::uint64_t longest, std::uint64_t blocked);
 
 private:
+    bool is_blocked(std::string_view key);
+
     Sqlite& database_;
     std::uint64_t& last_place_;
     bool exist_ = false;
     std::uint64_t highest_stamp_ = 0;
+    std::uint64_t last_leader_place_ = 0;
+    std::uint64_t blocked_count_ = 0;  // of lines
 };
 
 }  // namespace hearsay::host

@@ -1,5 +1,6 @@
 #include "daemon/job_store/job_listing.h"
 
+#include <algorithm>
 #include <array>
 
 #include "daemon/messaging/queues/job_batch.h"
@@ -20,7 +21,7 @@ std::string listing_statement(bool is_of_line, bool is_backwards) {
            "AND (?7 IN (0, phase) OR (?7 = 5 AND attempts > 0 AND phase < 3)) "
            "AND NOT (?8 AND EXISTS (SELECT 1 FROM jobs AS twin WHERE twin.key = jobs.key "
            "AND (twin.batch, twin.idx) < (jobs.batch, jobs.idx))) ORDER BY " +
-           (is_backwards ? "batch DESC, idx DESC" : "batch, idx") + " LIMIT ?9";
+           (is_backwards ? "batch DESC, idx DESC" : "batch, idx");
 }
 
 }  // namespace
@@ -54,12 +55,13 @@ void JobListing::read(const JobQuery& query, std::uint64_t first, std::uint64_t 
         listing_statement(true, false), listing_statement(true, true)};
     const std::string& statement =
         kStatements.at((query.line.empty() ? 0U : 2U) + (query.is_backwards ? 1U : 0U));
+    const std::size_t size_max = listed.size() + (query.ids.empty() ? query.limit : 1);
     for (SqliteRows job = database_.query(
              statement.c_str(), kNever, std::string_view(query.line), first >> kJobIndexBits,
              first % JobRange::kIndexEnd, last >> kJobIndexBits, last % JobRange::kIndexEnd,
-             static_cast<std::uint64_t>(query.phase), query.ids.empty() && twins_.may_exist(),
-             query.ids.empty() ? query.limit : 1);
-         job.next();)
+             static_cast<std::uint64_t>(query.phase), query.ids.empty() && twins_.may_exist());
+         listed.size() < size_max && job.next();) {
+        if (deferred_.contains(job.number(2), job.number(1))) continue;
         listed.push_back({{job.fixed<crypto::Uid>(0), static_cast<std::uint32_t>(job.number(1))},
                           job.number(2) << kJobIndexBits | job.number(1),
                           job.fixed<crypto::NodeId>(3),
@@ -68,6 +70,21 @@ void JobListing::read(const JobQuery& query, std::uint64_t first, std::uint64_t 
                           static_cast<JobPhase>(job.number(6)),
                           tables_.state_of(job.number(2), job.number(1), job, 7),
                           failure_in(job, 11)});
+    }
+}
+
+// The rows of done jobs make a line seem longer, so each such line may displace another.
+std::vector<LineLength> JobListing::longest_lines(std::uint64_t limit) {
+    std::vector<LineLength> lines = lines_.find_longest(limit + deferred_.count_runs(), limit);
+    for (LineLength& line : lines) line.jobs -= deferred_.count_jobs_of(line.key);
+    std::ranges::sort(lines, [](const LineLength& one, const LineLength& other) {
+        return std::tie(other.jobs, one.key) < std::tie(one.jobs, other.key);
+    });
+    std::vector<LineLength> listed;
+    for (LineLength& line : lines)
+        if (listed.size() < limit || (line.is_blocked && listed.size() < 2 * limit))
+            listed.push_back(std::move(line));
+    return listed;
 }
 
 bool JobListing::note_topic(std::string_view topic) {

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "daemon/job_store/deferred_deletions.h"
 #include "daemon/job_store/job_twins.h"
 
 namespace hearsay::host {
@@ -9,10 +10,13 @@ namespace hearsay::host {
 // Finds the jobs that an operator asks for. It changes nothing.
 class JobListing {
 public:
-    JobListing(Sqlite& database, JobTables& tables, JobLines& lines, const JobTwins& twins)
-        : database_(database), tables_(tables), lines_(lines), twins_(twins) {}
+    JobListing(Sqlite& database, JobTables& tables, JobLines& lines, const JobTwins& twins,
+               const DeferredDeletions& deferred)
+        : database_(database), tables_(tables), lines_(lines), twins_(twins), deferred_(deferred) {}
 
     std::vector<ListedJob> list(const JobQuery& query);
+    // See JobStore::longest_lines().
+    std::vector<LineLength> longest_lines(std::uint64_t limit);
     // See JobStore::keys_of().
     std::set<crypto::Uid> keys_of(std::string_view job_id);
     // A job with an id is stored on this topic. Returns whether the topic is remembered.
@@ -30,6 +34,7 @@ private:
     JobTables& tables_;
     JobLines& lines_;
     const JobTwins& twins_;
+    const DeferredDeletions& deferred_;
     std::set<std::string, std::less<>> topics_;
     bool has_all_topics_ = false;  // of the open jobs with ids
 };

@@ -26,6 +26,7 @@ JobScanner::JobScanner(const std::string& path, Options options) : options_(std:
         progress_ = {row.number(1), row.number(2), row.number(4) + row.number(5) + row.number(6)};
     });
     list_jobs();
+    if (!options_.is_own) attempt([&] { leave_out_done(); });
 }
 
 bool JobScanner::attempt(const std::function<void()>& read) const try {
@@ -65,6 +66,18 @@ void JobScanner::list_jobs() {
         std::ranges::sort(jobs_);
     }
     jobs_.erase(std::unique(jobs_.begin(), jobs_.end()), jobs_.end());
+}
+
+// A file may have rows of done jobs. A salvage takes its ranges of done jobs, but no import does.
+void JobScanner::leave_out_done() {
+    std::set<std::uint64_t> done;
+    for (const auto& [batch, first, last] : tables_->find_undeleted()) {
+        const std::uint64_t base = batch.number << kJobIndexBits;
+        done.insert(std::ranges::lower_bound(jobs_, base + first),
+                    std::ranges::upper_bound(jobs_, base + last));
+    }
+    std::erase_if(jobs_, [&](std::uint64_t job) { return done.contains(job); });
+    if (progress_) progress_->jobs -= std::min<std::uint64_t>(progress_->jobs, done.size());
 }
 
 JobChanges JobScanner::read_finished() {

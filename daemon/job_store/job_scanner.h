@@ -47,6 +47,7 @@ private:
     bool attempt(const std::function<void()>& read) const;
     void open(const std::string& path);
     void list_jobs();
+    void leave_out_done();
     std::optional<JobBatch> read_batch(std::span<const std::uint64_t> jobs);
     void read_states(std::uint64_t number, JobBatch& batch);
 

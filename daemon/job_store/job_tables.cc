@@ -259,6 +259,25 @@ std::optional<BatchRow> JobTables::find(const BatchHead& head) {
                                           head.stream, head.seq));
 }
 
+std::vector<JobTables::BatchPart> JobTables::find_undeleted() {
+    std::vector<BatchPart> parts;
+    if (!has_copies_) return parts;
+    for (SqliteRows row = database_.query(
+             "SELECT done.*, batches.* FROM done CROSS JOIN batches ON batches.stream = "
+             "done.stream "
+             "AND seq = last >> ?1 WHERE EXISTS (SELECT 1 FROM jobs WHERE batch = number AND idx "
+             "BETWEEN first - (seq << ?1) AND last - (seq << ?1))",
+             kJobIndexBits);
+         row.next();) {
+        const JobChanges::Done done = range_in(row);
+        const BatchRow batch = batch_in(row, 5);
+        const std::uint64_t base = batch.head.seq << kJobIndexBits;
+        parts.push_back({batch, static_cast<std::uint32_t>(std::max(done.first, base) - base),
+                         static_cast<std::uint32_t>(done.last - base)});
+    }
+    return parts;
+}
+
 Bytes JobTables::body_of(std::uint64_t batch) {
     SqliteRows row = database_.query("SELECT checksum, bytes FROM bodies WHERE batch = ?", batch);
     if (!row.next() || checksum_of(row.bytes(1)) != row.number(0))

@@ -66,6 +66,7 @@ public:
 
     // To be called once before rows are checked. A stored database may have no copies.
     bool find_copies();
+    bool has_copies() const { return has_copies_; }
     // Does nothing unless they fit into `free_bytes`.
     void add_copies(std::uint64_t free_bytes);
 
@@ -87,6 +88,14 @@ public:
     std::optional<BatchRow> find(const crypto::Uid& uid);
     std::optional<BatchRow> find(const BatchHead& head);
     Bytes body_of(std::uint64_t batch);
+
+    struct BatchPart {
+        BatchRow batch;
+        std::uint32_t first = 0;
+        std::uint32_t last = 0;
+    };
+    // The jobs that are done and still have their rows: see DeferredDeletions.
+    std::vector<BatchPart> find_undeleted();
 
 private:
     template <typename... Values>

@@ -149,6 +149,14 @@ sqlite3_stmt* Sqlite::prepared(const char* sql) {
     return statement;
 }
 
+std::uint64_t Sqlite::take_steps() {
+    std::uint64_t steps = 0;
+    for (const auto& [sql, statement] : statements_)
+        steps +=
+            static_cast<unsigned>(sqlite3_stmt_status(statement, SQLITE_STMTSTATUS_VM_STEP, 1));
+    return steps;
+}
+
 std::uint64_t Sqlite::changes() const {
     return static_cast<std::uint64_t>(sqlite3_changes(database_));
 }

@@ -120,6 +120,8 @@ public:
     }
     // The rows that the last statement has changed.
     std::uint64_t changes() const;
+    // The steps of SQLite's virtual machine since the last call, which measure its work.
+    std::uint64_t take_steps();
 
 private:
     sqlite3_stmt* prepared(const char* sql);

@@ -2,9 +2,11 @@
 
 #include <map>
 
+#include "daemon/gossip/engine/stored_batches.h"
 #include "daemon/gossip/types/kept.h"
 #include "daemon/messaging/port/unset_clock.h"
 #include "daemon/messaging/queues/job_batch.h"
+#include "daemon/messaging/queues/job_digests.h"
 
 namespace hearsay::host {
 namespace {
@@ -29,13 +31,6 @@ constexpr const char* kFurtherTotals = R"(
     ALTER TABLE totals ADD checksum;
     COMMIT;
 )";
-
-constexpr const char* kSomeFailures = R"((
-    SELECT * FROM (SELECT revision, error, place, due, attempts FROM jobs INDEXED BY
-        jobs_by_revision WHERE revision IS NOT NULL ORDER BY revision DESC LIMIT ?)
-    UNION SELECT * FROM (SELECT revision, error, place, due, attempts FROM jobs INDEXED BY
-        jobs_by_due WHERE place IS NULL ORDER BY due LIMIT ?)
-) WHERE place IS NULL AND error IS NOT NULL)";
 
 std::optional<std::uint64_t> unless_zero(std::uint64_t number) {
     return number == 0 ? std::nullopt : std::optional(number);
@@ -161,7 +156,10 @@ void SqliteJobStore::transact(std::uint64_t created, const QueueDisk::Work& work
     const Totals before = totals_;
     database_.run("BEGIN");
     totals_.created = created;
-    if (std::exchange(is_unwritten_, false)) ++totals_.revision;
+    if (std::exchange(is_unwritten_, false)) {
+        ++totals_.revision;
+        restore_runs();
+    }
     work(*this);
     if (const Totals& now = totals_; now != before)
         database_.run(
@@ -176,6 +174,13 @@ void SqliteJobStore::transact(std::uint64_t created, const QueueDisk::Work& work
     shrink_if_mostly_free();
 }
 
+bool SqliteJobStore::delete_deferred() {
+    if (deferred_.count_runs() == 0) return false;
+    transact(created(),
+             [&](JobStore&) { delete_runs(deferred_.take_if([](const auto&) { return true; })); });
+    return true;
+}
+
 bool SqliteJobStore::carry_over(const QueueFile& file) {
     if (file.created <= file.deleted ||
         !database_.number("SELECT 1 FROM batches WHERE created >= ? OR number > ?", file.created,
@@ -183,6 +188,7 @@ bool SqliteJobStore::carry_over(const QueueFile& file) {
         return false;
     const JobFailure doubt{{}, "its queue was deleted and created again while it was out of reach"};
     transact(file.created, [&](JobStore&) {
+        delete_runs(deferred_.take_if([](const auto&) { return true; }));
         for (Batch batch;;) {
             const auto next = tables_.first_batch_in(database_.query(
                 "SELECT * FROM batches WHERE number > ? AND created < ? ORDER BY number",
@@ -230,6 +236,7 @@ JobStore::Added SqliteJobStore::add(const JobBatch& batch) {
     };
     if (earlier && std::ranges::all_of(batch.jobs, is_known)) return Added::is_known;
     if (!has_room()) return Added::no_room;
+    if (earlier) delete_runs(deferred_.take_within(earlier->number, 0, head.count));
     const std::uint64_t number = totals_.last_batch + 1;
     const Batch row = earlier.value_or(Batch{number, head, batch.uid, batch.bytes.size()});
     bool has_jobs = false;
@@ -309,6 +316,9 @@ void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const Sto
     const JobState state = chooses ? as_chosen(job.state) : job.state;
     const bool is_due = state.due_ms <= now_ms_;
     const bool has_failure = !job.failure.error.empty();
+    if (job.line && job.line->stamp <= lines_.highest_stamp())
+        delete_runs(deferred_.take_of_key(job.line->key));
+    if (has_failure) failures_.invalidate();
     const bool is_first = !job.line || lines_.is_empty(job.line->key);
     database_.run("INSERT INTO jobs VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", batch,
                   job.index, std::string_view(job.topic),
@@ -328,18 +338,47 @@ void SqliteJobStore::insert(std::uint64_t batch, std::uint64_t stream, const Sto
         last_undecided_ = batch;
 }
 
-std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std::uint32_t last,
-                                    Erasure why) {
+std::optional<std::uint64_t> SqliteJobStore::defer_erasure(const Batch& batch, std::uint32_t first,
+                                                           std::uint32_t last) {
+    // Only a range with a copy is proof enough that a stored job is done.
+    const auto growth =
+        lines_.exist() && tables_.has_copies() ? deferred_.defer(batch, first, last) : std::nullopt;
+    if (!growth) return std::nullopt;
+    if (growth->count == 0) return 0;
+    lines_.note_leader();
+    if (growth->place <= read_to_)
+        append_jobs(news_,
+                    {{batch.uid, growth->first}, 1, kNever, {.status = JobStatus::finished}});
+    return growth->count;
+}
+
+// These jobs have been counted as done already.
+void SqliteJobStore::delete_runs(const std::vector<DeferredDeletions::Run>& runs) {
+    std::vector<crypto::Uid> no_keys;
+    for (const DeferredDeletions::Run& run : runs)
+        delete_rows(run.batch, run.first, run.head - 1, Erasure::dropped, no_keys);
+}
+
+void SqliteJobStore::restore_runs() {
+    if (!lines_.exist()) return;
+    for (const auto& [batch, first, last] : tables_.find_undeleted())
+        if (!defer_erasure(batch, first, last)) erase(batch, first, last, Erasure::dropped);
+}
+
+// `keys` gets those of the jobs that were confirmed or cancelled.
+std::uint64_t SqliteJobStore::delete_rows(const Batch& batch, std::uint32_t first,
+                                          std::uint32_t last, Erasure why,
+                                          std::vector<crypto::Uid>& keys) {
     const bool is_finished = why != Erasure::dropped;
     std::uint64_t count = 0;
-    std::vector<crypto::Uid> keys;
-    for (SqliteRows job = database_.query("SELECT idx, place, due, key, batch FROM jobs "
+    for (SqliteRows job = database_.query("SELECT idx, place, due, key, batch, error FROM jobs "
                                           "WHERE batch = ? AND idx BETWEEN ? AND ?",
                                           batch.number, first, last);
          job.next(); ++count) {
         if (job.number(0) < first || job.number(4) != batch.number)
             throw SqliteError::damage("its jobs are out of order");
         --count_of(!job.is_null(1), job.number(2));
+        if (!job.is_null(5)) failures_.invalidate();
         if ((why == Erasure::confirmed || why == Erasure::cancelled) && !job.is_null(3))
             keys.push_back(job.fixed<crypto::Uid>(3));
         if (is_finished && !job.is_null(1) && job.number(1) <= read_to_)
@@ -363,7 +402,17 @@ std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std
         database_.run("DELETE FROM bodies WHERE batch = ?", batch.number);
         totals_.bytes -= batch.size;
     }
-    if (is_finished) {
+    return count;
+}
+
+std::uint64_t SqliteJobStore::erase(const Batch& batch, std::uint32_t first, std::uint32_t last,
+                                    Erasure why) {
+    const bool is_finished = why != Erasure::dropped;
+    std::vector<crypto::Uid> keys;
+    const auto deferred = is_finished ? defer_erasure(batch, first, last) : std::nullopt;
+    if (!deferred) delete_runs(deferred_.take_within(batch.number, first, last));
+    const std::uint64_t count = deferred ? *deferred : delete_rows(batch, first, last, why, keys);
+    if (is_finished && count > 0) {
         totals_.done += count;
         using enum JobEnd::How;
         const JobEnd::How how = why == Erasure::confirmed   ? done
@@ -422,15 +471,18 @@ void SqliteJobStore::apply(const JobRange& jobs) {
 // it again.
 void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const JobState& state,
                                const JobFailure* failure) {
+    const std::optional<JobLine> line = lines_.find(batch.number, index);
+    if (line) delete_runs(deferred_.take_of_key(line->key));
     bool has_place = false;  // no std::optional, which g++ 12 takes for uninitialised here
     std::uint64_t place = 0;
     JobState before;
     bool was_kept_back = false;
     bool has_lifetime = false;
+    bool has_error = false;
     std::optional<crypto::Uid> undecided;  // its key, if it may have twins that lose by this
     {
         SqliteRows job = database_.query(
-            "SELECT place, version, attempts, flags, due, key, expires FROM jobs "
+            "SELECT place, version, attempts, flags, due, key, expires, error FROM jobs "
             "WHERE batch = ? AND idx = ?",
             batch.number, index);
         if (!job.next()) return;
@@ -439,11 +491,12 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
         before = tables_.state_of(batch.number, index, job, 1);
         was_kept_back = twins_.is_kept_back(!job.is_null(5), before.version);
         has_lifetime = !job.is_null(6);
+        has_error = !job.is_null(7);
         if (was_kept_back && twins_.may_exist()) undecided = job.fixed<crypto::Uid>(5);
     }
     if (state.status != JobStatus::waiting || state <= before) return;
     const bool is_passed = has_place && place <= read_to_;
-    const std::optional<JobLine> line = lines_.find(batch.number, index);
+    if (has_error) failures_.invalidate();
     // The group keeps a provisional state, and would reopen the job over an operator's retry.
     if ((is_passed && state != as_chosen(before)) || before.is_provisional)
         append_jobs(news_, {{batch.uid, index}, 1, kNever, state});
@@ -464,6 +517,9 @@ void SqliteJobStore::set_state(const Batch& batch, std::uint32_t index, const Jo
 }
 
 void SqliteJobStore::note_failure(const JobId& id, const JobFailure& failure) {
+    if (const auto batch = deferred_.count_runs() > 0 ? tables_.find(id.uid) : std::nullopt)
+        delete_runs(deferred_.take_within(batch->number, id.index, id.index));
+    failures_.invalidate();
     database_.run(
         "UPDATE jobs SET (host, error, revision) = (?, ?, ?) "
         "WHERE batch = (SELECT number FROM batches WHERE uid = ?) AND idx = ?",
@@ -604,9 +660,14 @@ void SqliteJobStore::merge(const JobChanges& changes) {
 void SqliteJobStore::forget_oldest_ranges() {
     const std::uint64_t ranges_max =
         options_.remembered_max + (lines_.exist() ? progress().jobs : 0);
-    if (const auto floor =
-            database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?", ranges_max))
-        database_.run("DELETE FROM done WHERE at <= ?", totals_.done_floor_ms = *floor);
+    const auto floor =
+        database_.number("SELECT at FROM done ORDER BY at DESC LIMIT 1 OFFSET ?", ranges_max);
+    if (!floor) return;
+    database_.run("DELETE FROM done WHERE at <= ?", totals_.done_floor_ms = *floor);
+    delete_runs(deferred_.take_if([&](const DeferredDeletions::Run& run) {
+        const std::uint64_t base = run.batch.head.seq << kJobIndexBits;
+        return !is_done(run.batch.head.stream, base + run.first, base + run.head - 1);
+    }));
 }
 
 // ---- reading jobs -------------------------------------------------------------------------------
@@ -619,9 +680,10 @@ std::optional<JobBatch> SqliteJobStore::load(const BatchHead& head) {
                                           "FROM jobs WHERE batch = ?",
                                           batch->number);
          job.next();)
-        loaded.jobs.push_back({static_cast<std::uint32_t>(job.number(0)),
-                               tables_.state_of(batch->number, job.number(0), job, 1),
-                               failure_in(job, 5)});
+        if (!deferred_.contains(batch->number, job.number(0)))
+            loaded.jobs.push_back({static_cast<std::uint32_t>(job.number(0)),
+                                   tables_.state_of(batch->number, job.number(0), job, 1),
+                                   failure_in(job, 5)});
     return loaded;
 }
 
@@ -642,56 +704,81 @@ std::uint64_t SqliteJobStore::count_jobs(std::uint64_t after, std::uint64_t unti
                              until);
 }
 
-JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
-                                         const std::function<bool(std::string_view)>& wants) {
-    ReadyJobs page{{}, after};
-    std::map<std::uint64_t, std::size_t> entries;  // of the page, by the numbers of their batches
-    std::size_t rows = 0;
+struct SqliteJobStore::Page {
+    ReadyJobs ready;
+    std::map<std::uint64_t, std::size_t> entries{};  // of its batches, by their numbers
     std::size_t jobs = 0;
     std::size_t bytes = 0;
+};
+
+// The heads of runs have their places in memory, and stand between the rows that have theirs.
+JobStore::ReadyJobs SqliteJobStore::read(std::uint64_t after,
+                                         const std::function<bool(std::string_view)>& wants) {
+    Page page{{{}, after}};
+    std::uint64_t& end = page.ready.end;
     SqliteRows job = database_.query(
         "SELECT place, batch, idx, topic, expires, version, attempts, flags, due, key "
         "FROM jobs WHERE place > ? ORDER BY place",
         after);
-    for (; rows < 2 * kRowsPerStep && jobs < kPageJobs; ++rows) {
-        if (!job.next()) {
-            page.end = std::max(after, totals_.last_place);
+    bool has_job = job.next();
+    for (std::size_t rows = 0; rows < 2 * kRowsPerStep && page.jobs < kPageJobs; ++rows) {
+        const DeferredDeletions::Run* const run = deferred_.next_after(end);
+        if (run != nullptr && (!has_job || run->place < job.number(0))) {
+            SqliteRows head = database_.query(
+                "SELECT place, batch, idx, topic, expires, version, attempts, flags, due, key "
+                "FROM jobs WHERE batch = ? AND idx = ?",
+                run->batch.number, run->head);
+            if (!head.next()) throw SqliteError::damage("a key leads to no job");
+            if (!add_to_page(head, wants, page)) break;
+            end = run->place;
+            continue;
+        }
+        if (!has_job) {
+            end = std::max(after, totals_.last_place);
             break;
         }
-        if (job.number(0) <= page.end || job.number(0) > totals_.last_place)
+        if (job.number(0) <= end || job.number(0) > totals_.last_place)
             throw SqliteError::damage("its jobs are out of order");
-        if (!wants(job.text(3))) {
-            tables_.check_topic(job.number(1), job.number(2), job.text(3));
-        } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
-            tables_.check_expiry(job.number(1), job.number(2), job.number(4));
-        } else if (twins_.is_kept_back(!job.is_null(9), job.number(5)) ||
-                   (!job.is_null(9) &&
-                    twins_.has_earlier(job.bytes(9), job.number(1), job.number(2)))) {
-            // An undecided job gets a new place when it is chosen. A later twin is kept only for
-            // the holders, in case the earlier one has been cancelled there.
-        } else if (auto outline =
-                       outline_of(job.number(1), static_cast<std::uint32_t>(job.number(2)))) {
-            outline->topic = job.text(3);
-            outline->state = tables_.state_of(job.number(1), job.number(2), job, 5);
-            page.outlines.push_back(std::move(*outline));
-            ++jobs;
-        } else {
-            if (!entries.contains(job.number(1))) {
-                if (bytes >= kPageBytes || page.batches.size() == kPageBatches) break;
-                tables_.check_uid(job.number(1));
-                entries[job.number(1)] = page.batches.size();
-                page.batches.push_back({{}, tables_.body_of(job.number(1)), {}});
-                bytes += page.batches.back().bytes.size();
-            }
-            page.batches[entries[job.number(1)]].jobs.push_back(
-                {static_cast<std::uint32_t>(job.number(2)),
-                 tables_.state_of(job.number(1), job.number(2), job, 5)});
-            ++jobs;
-        }
-        page.end = job.number(0);
+        if (!deferred_.contains(job.number(1), job.number(2)) && !add_to_page(job, wants, page))
+            break;
+        end = job.number(0);
+        has_job = job.next();
     }
-    read_to_ = std::max(read_to_, std::min(page.end, totals_.last_place));
-    return page;
+    read_to_ = std::max(read_to_, std::min(end, totals_.last_place));
+    return std::move(page.ready);
+}
+
+bool SqliteJobStore::add_to_page(const SqliteRows& job,
+                                 const std::function<bool(std::string_view)>& wants, Page& page) {
+    const std::uint64_t batch = job.number(1);
+    const auto index = static_cast<std::uint32_t>(job.number(2));
+    std::vector<JobBatch>& batches = page.ready.batches;
+    if (!wants(job.text(3))) {
+        tables_.check_topic(batch, job.number(2), job.text(3));
+    } else if (!job.is_null(4) && job.number(4) <= now_ms_) {
+        tables_.check_expiry(batch, job.number(2), job.number(4));
+    } else if (twins_.is_kept_back(!job.is_null(9), job.number(5)) ||
+               (!job.is_null(9) && twins_.has_earlier(job.bytes(9), batch, job.number(2)))) {
+        // An undecided job gets a new place when it is chosen. A later twin is kept only for the
+        // holders, in case the earlier one has been cancelled there.
+    } else if (auto outline = outline_of(batch, index)) {
+        outline->topic = job.text(3);
+        outline->state = tables_.state_of(batch, job.number(2), job, 5);
+        page.ready.outlines.push_back(std::move(*outline));
+        ++page.jobs;
+    } else {
+        if (!page.entries.contains(batch)) {
+            if (page.bytes >= kPageBytes || batches.size() == kPageBatches) return false;
+            tables_.check_uid(batch);
+            page.entries[batch] = batches.size();
+            batches.push_back({{}, tables_.body_of(batch), {}});
+            page.bytes += batches.back().bytes.size();
+        }
+        batches[page.entries[batch]].jobs.push_back(
+            {index, tables_.state_of(batch, job.number(2), job, 5)});
+        ++page.jobs;
+    }
+    return true;
 }
 
 std::optional<JobOutline> SqliteJobStore::outline_of(std::uint64_t batch, std::uint32_t index) {
@@ -713,47 +800,44 @@ Bytes SqliteJobStore::bytes_of(const JobId& id) {
     return batch ? tables_.body_of(batch->number) : Bytes();
 }
 
-// These two look at the jobs that have changed last. Choices are changes too, and may have crowded
-// out the failures. So a queue with keys adds the jobs that are due next.
-api::Entries<std::uint64_t> SqliteJobStore::causes() {
-    static const std::string kQuery = std::string("SELECT error, count(*) FROM ") + kSomeFailures +
-                                      " GROUP BY 1 ORDER BY 2 DESC, 1 LIMIT 3";
-    api::Entries<std::uint64_t> found;
-    for (SqliteRows row = database_.query(kQuery.c_str(), kRowsPerStep,
-                                          twins_.has_job_with_id() ? kRowsPerStep : 0);
-         row.next();)
-        found.emplace_back(error_line(row.text(0)), row.number(1));
-    return found;
+Bytes SqliteJobStore::excerpt_of(const JobId& id) {
+    const auto opened = gossip::open_portable(bytes_of(id), {}, nullptr);
+    return opened != nullptr && id.index < opened->messages.size()
+               ? encode_excerpt(opened->messages[id.index])
+               : Bytes();
 }
 
-JobStore::Retries SqliteJobStore::retries() {
-    static const std::string kQuery = std::string("SELECT count(*), sum(attempts) FROM ") +
-                                      kSomeFailures + " AND due < ? AND attempts > 0";
-    SqliteRows row = database_.query(kQuery.c_str(), kRowsPerStep,
-                                     twins_.has_job_with_id() ? kRowsPerStep : 0, kNever);
-    return row.next() ? Retries{row.number(0), row.number(1)} : Retries{};
+std::optional<std::pair<std::uint64_t, std::uint64_t>> SqliteJobStore::find_first_due() {
+    const DeferredDeletions::Run* const run = deferred_.next_after(0);
+    for (SqliteRows job = database_.query(
+             "SELECT place, max(created, due), batch, idx FROM jobs CROSS JOIN batches ON number = "
+             "batch WHERE place > ? ORDER BY place",
+             done_to_);
+         job.next() && (run == nullptr || job.number(0) < run->place); done_to_ = job.number(0))
+        if (!deferred_.contains(job.number(2), job.number(3)))
+            return std::pair(job.number(0), job.number(1));
+    if (run == nullptr) return std::nullopt;
+    return std::pair(run->place, run->batch.created_ms);
 }
 
 StoreStatus SqliteJobStore::status() {
-    const auto oldest_ms = database_.number(
-        "SELECT max(created, due) FROM jobs CROSS JOIN batches ON number = batch "
-        "WHERE place > 0 ORDER BY place LIMIT 1");
+    const auto first = find_first_due();
     // All waiting jobs of a keyed queue may be behind delayed or failed ones.
-    if (oldest_ms ? totals_.waiting == 0 : totals_.waiting > 0 && !lines_.exist())
+    if (first ? totals_.waiting == 0 : totals_.waiting > 0 && !lines_.exist())
         throw SqliteError::damage("waiting jobs are missing");
-    return {{totals_.waiting, totals_.delayed, totals_.failed, totals_.bytes, totals_.done,
-             oldest_ms.value_or(0)},
+    return {{totals_.waiting - deferred_.count_jobs(), totals_.delayed, totals_.failed,
+             totals_.bytes, totals_.done, first ? first->second : 0},
             totals_.revision,
             totals_.last_batch,
             totals_.last_place,
             next_chores_ms(),
             has_room(),
-            std::min(totals_.open_bytes, totals_.bytes),
+            std::min(totals_.open_bytes - deferred_.count_bytes(), totals_.bytes),
             last_undecided_,
             last_choice_,
             lines_.exist(),
             lines_.highest_stamp(),
-            lines_.has_followers(),
+            first && first->first <= lines_.last_leader_place(),
             database_.number("SELECT ifnull(max(number), 0) FROM batches").value_or(0)};
 }
 
@@ -826,6 +910,7 @@ void SqliteJobStore::do_chores() {
         database_.run("UPDATE jobs SET place = ? WHERE batch = ? AND idx = ?",
                       new_place(line.has_value()), batch.number, index);
         if (line) lines_.reorder(line->key);
+        if (state.version > 0) failures_.invalidate();
         --totals_.delayed;
         ++totals_.waiting;
     }

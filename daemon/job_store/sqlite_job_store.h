@@ -1,5 +1,6 @@
 #pragma once
 
+#include "daemon/job_store/failure_summary.h"
 #include "daemon/job_store/job_ends.h"
 #include "daemon/job_store/job_lines.h"
 #include "daemon/job_store/job_listing.h"
@@ -50,7 +51,10 @@ public:
     // Its queue has been deleted. If it was created again, the jobs that `file` describes stay,
     // and all else goes. False: there are none, and nothing was changed.
     bool carry_over(const QueueFile& file);
+    // Deletes the rows of all done jobs, in a transaction of its own. False: there are none.
+    bool delete_deferred();
     // See Sqlite.
+    std::uint64_t take_steps() { return database_.take_steps(); }
     void freeze(bool is_on) { database_.freeze(is_on); }
     void empty_log() { database_.empty_log(); }
     void limit_cache(std::size_t bytes) { database_.limit_cache(bytes); }
@@ -90,11 +94,12 @@ public:
     JobRanges take_news() override { return std::exchange(news_, {}); }
     std::vector<ListedJob> list(const JobQuery& query) override { return listing_.list(query); }
     Bytes bytes_of(const JobId& id) override;
-    api::Entries<std::uint64_t> causes() override;
-    Retries retries() override;
+    Bytes excerpt_of(const JobId& id) override;
+    api::Entries<std::uint64_t> causes() override { return failures_.causes(); }
+    Retries retries() override { return failures_.retries(); }
     std::optional<BlockedLines> blocked_lines() override { return lines_.find_blocked(); }
     std::vector<LineLength> longest_lines(std::uint64_t limit) override {
-        return lines_.find_longest(limit);
+        return listing_.longest_lines(limit);
     }
     std::set<crypto::Uid> keys_of(std::string_view job_id) override {
         return listing_.keys_of(job_id);
@@ -148,6 +153,13 @@ private:
     void insert(std::uint64_t batch, std::uint64_t stream, const StoredJob& job);
     // Returns how many there were. The batch goes with its last job.
     std::uint64_t erase(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
+    // Returns how many of them were open, or nullopt if their rows have to be deleted now.
+    std::optional<std::uint64_t> defer_erasure(const Batch& batch, std::uint32_t first,
+                                               std::uint32_t last);
+    std::uint64_t delete_rows(const Batch& batch, std::uint32_t first, std::uint32_t last,
+                              Erasure why, std::vector<crypto::Uid>& keys);
+    void delete_runs(const std::vector<DeferredDeletions::Run>& runs);
+    void restore_runs();
     void finish(const Batch& batch, std::uint32_t first, std::uint32_t last, Erasure why);
     void finish(const JobRange& jobs, Erasure why);
     void set_state(const Batch& batch, std::uint32_t index, const JobState& state,
@@ -161,6 +173,12 @@ private:
     void use_key(const JobChanges::UsedKey& used);
     void forget_oldest_ranges();
 
+    struct Page;
+    // Returns false if the page is full without the job.
+    bool add_to_page(const SqliteRows& job, const std::function<bool(std::string_view)>& wants,
+                     Page& page);
+    // The place of the first due job and since when it is due; nullopt: there is none.
+    std::optional<std::pair<std::uint64_t, std::uint64_t>> find_first_due();
     // nullopt: the job has to go with its batch.
     std::optional<JobOutline> outline_of(std::uint64_t batch, std::uint32_t index);
 
@@ -178,11 +196,14 @@ private:
                     }};
     UsedIds used_ids_{database_, tables_, options_.remembered_max, totals_.revision,
                       totals_.keys_floor_ms};
-    JobListing listing_{database_, tables_, lines_, twins_};
+    DeferredDeletions deferred_{database_, totals_.last_place};
+    FailureSummary failures_{database_, twins_, kRowsPerStep};
+    JobListing listing_{database_, tables_, lines_, twins_, deferred_};
     std::uint64_t max_jobs_ = kNever;
     bool is_unwritten_ = true;  // since it was opened
     std::uint64_t now_ms_ = 0;
     std::uint64_t read_to_ = 0;         // the highest place that read() has passed
+    std::uint64_t done_to_ = 0;         // no job that is open has a place up to this one
     std::uint64_t last_undecided_ = 0;  // see StoreStatus
     std::uint64_t last_choice_ = 0;
     std::uint64_t trimmed_at_revision_ = 0;

@@ -47,17 +47,18 @@ void LeaseFile::detach(const std::string& queue) {
     if (!leases.empty()) queues_[queue].leases = std::move(leases);
 }
 
-std::optional<Instant> LeaseFile::save_due() const {
-    for (const auto& [name, queue] : queues_)
-        if (queue.group != nullptr && (queue.revision != queue.group->workers().revision() ||
-                                       queue.cut_off.since() != queue.group->cut_off().since()))
-            return save_from_;
-    return std::nullopt;
+void LeaseFile::look_at(const std::string& queue) {
+    const auto found = queues_.find(queue);
+    if (found == queues_.end() || found->second.group == nullptr) return;
+    const Queue& saved = found->second;
+    is_unsaved_ |= saved.revision != saved.group->workers().revision() ||
+                   saved.cut_off.since() != saved.group->cut_off().since();
 }
 
 Bytes LeaseFile::begin_saving() {
     const Now now = now_();
     save_from_ = now.monotonic + kSavePause;
+    is_unsaved_ = false;
     Bytes content;
     ByteWriter writer(content);
     for (auto& [name, queue] : queues_) {

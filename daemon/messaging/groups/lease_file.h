@@ -22,9 +22,13 @@ public:
     // Gives the group what was saved for it, and saves its state until detach().
     void attach(const std::string& queue, Group& group, Now now);
     void detach(const std::string& queue);
+    // The queue has been served, so it may have something to save.
+    void look_at(const std::string& queue);
 
     bool decode(ByteView content) override;
-    std::optional<Instant> save_due() const override;
+    std::optional<Instant> save_due() const override {
+        return is_unsaved_ ? std::optional(save_from_) : std::nullopt;
+    }
     bool saves_at_end() const override { return !queues_.empty(); }
     Bytes begin_saving() override;
 
@@ -42,6 +46,7 @@ private:
     const ApiClock& now_;
     std::map<std::string, Queue> queues_;
     Instant save_from_{};
+    bool is_unsaved_ = false;
 };
 
 }  // namespace hearsay::host

@@ -87,7 +87,7 @@ void add_value(Rosters& rosters, const GroupName& name, const gossip::Value& val
 
 }  // namespace
 
-Rosters read_rosters(const NodePort& node) {
+Rosters read_rosters(const NodePort& node, const std::set<std::string>* only_queues) {
     static_assert(api::kGroupPrefix.size() == api::kQueuePrefix.size());
     // A value that was set before its host lost a role still stands, so the ACLs are needed too.
     Rosters rosters{{}, {}, {}, {}, node.snapshot(), node.keeping()};
@@ -103,6 +103,8 @@ Rosters read_rosters(const NodePort& node) {
         if (is_state) name.name.resize(name.name.size() - api::kStateSuffix.size());
         const bool is_release = name.is_queue && name.name.ends_with(api::kReleasedSuffix);
         if (is_release) name.name.resize(name.name.size() - api::kReleasedSuffix.size());
+        if (only_queues != nullptr && !(name.is_queue && only_queues->contains(name.name)))
+            continue;
         const gossip::MemberSnapshot* const host = rosters.member(value->host);
         auto& all = name.is_queue ? rosters.by_queue : rosters.by_group;
         if (host == nullptr || !may_join(rosters.keeping, value->host, name))

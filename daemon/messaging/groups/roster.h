@@ -55,8 +55,8 @@ MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_
 // The epoch in that id, if it is of that host. Otherwise the result is any number below 2^48.
 std::uint64_t epoch_in(MemberId member, const crypto::NodeId& host);
 
-// Takes time in the number of values and members.
-Rosters read_rosters(const NodePort& node);
+// Takes time in the number of values and members. `only_queues`: it reads no other queue or group.
+Rosters read_rosters(const NodePort& node, const std::set<std::string>* only_queues = nullptr);
 
 // The living members by their labels. `own_workers`: this host's value may lag behind a worker that
 // has just come or gone.

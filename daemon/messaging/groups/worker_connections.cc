@@ -71,7 +71,12 @@ void WorkerConnections::enter(WorkerConnection& worker) {
                                  const std::string& topic) { note_withheld(group, user, topic); };
     if (worker.member != nullptr && !worker.member->has_left())
         worker.enter(worker.member->group().workers(), on_withheld);
+    note_news(worker);
+}
+
+void WorkerConnections::note_news(const WorkerConnection& worker) {
     is_changed_ = true;
+    if (worker.group().is_queue && on_queue_news) on_queue_news(worker.group().name);
 }
 
 void WorkerConnections::note_withheld(const GroupName& group, uid_t user,
@@ -106,8 +111,8 @@ void WorkerConnections::remove(const Program& client) {
     if (found == workers_.end()) return;
     if (LocalMember* const member = found->second.member)
         member->group().workers().remove(found->second, now_());
+    note_news(found->second);
     workers_.erase(found);
-    is_changed_ = true;
 }
 
 void WorkerConnections::remove_if_drained(const Program& client) {
@@ -186,8 +191,17 @@ bool WorkerConnections::has_news() const {
            });
 }
 
+void WorkerConnections::begin_serving() {
+    for (auto& [client, worker] : workers_)
+        if (!worker.had_room && worker.has_room()) {
+            worker.had_room = true;
+            note_news(worker);
+        }
+    is_changed_ = false;
+}
+
 void WorkerConnections::end_serving() {
-    for (auto& [client, worker] : workers_) worker.had_room = worker.has_room();
+    for (auto& [client, worker] : workers_) worker.had_room &= worker.has_room();
 }
 
 // ---- what workers say about their jobs ----------------------------------------------------------
@@ -195,7 +209,7 @@ void WorkerConnections::end_serving() {
 template <typename Act>
 bool WorkerConnections::act_on_job(const Program& client, const Act& act) {
     WorkerConnection& worker = workers_.at(&client);
-    is_changed_ = true;
+    note_news(worker);
     return worker.member != nullptr && act(worker.member->group().workers(), worker);
 }
 

@@ -45,6 +45,8 @@ public:
     std::function<void(std::string_view sentence)> on_loss = [this](std::string_view sentence) {
         warn(sentence);
     };
+    // A worker of that queue has come, gone, spoken or got room, so the queue has to be served.
+    std::function<void(const std::string& queue)> on_queue_news;
     void warn(std::string_view sentence) const {
         if (on_warning) on_warning(sentence);
     }
@@ -94,11 +96,12 @@ public:
     // Whether anything has happened for which its groups and queues have to be served.
     bool has_news() const;
     // Around serving them.
-    void begin_serving() { is_changed_ = false; }
+    void begin_serving();
     void end_serving();
 
 private:
     void enter(WorkerConnection& worker);
+    void note_news(const WorkerConnection& worker);
     void note_withheld(const GroupName& group, uid_t user, const std::string& topic);
     template <typename Act>
     bool act_on_job(const Program& client, const Act& act);

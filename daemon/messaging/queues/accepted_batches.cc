@@ -24,8 +24,9 @@ void AcceptedBatches::when_stored(const JobId& job,
     accepted_.back().waiters.push_back({job.index, std::move(on_stored)});
 }
 
-void AcceptedBatches::store(const std::vector<LocalQueue*>& queues, Instant now) {
-    for (Accepted& accepted : std::exchange(accepted_, {})) store(std::move(accepted), queues, now);
+void AcceptedBatches::store(const FindQueues& find_queues, Instant now) {
+    for (Accepted& accepted : std::exchange(accepted_, {}))
+        store(std::move(accepted), find_queues, now);
 }
 
 // Of one batch on its way to the disks.
@@ -64,13 +65,13 @@ struct AcceptedBatches::Progress {
     std::size_t open = 1;  // the queues that have yet to answer, and store()
 };
 
-void AcceptedBatches::store(Accepted accepted, const std::vector<LocalQueue*>& queues,
-                            Instant now) {
+void AcceptedBatches::store(Accepted accepted, const FindQueues& find_queues, Instant now) {
     const auto progress = std::make_shared<Progress>();
     progress->waiters = std::move(accepted.waiters);
     const auto opened = node_.open_batch(std::move(accepted.batch), false);
     std::shared_ptr<const Bytes> bytes;
-    for (LocalQueue* const queue : opened == nullptr ? std::vector<LocalQueue*>() : queues) {
+    for (LocalQueue* const queue :
+         opened == nullptr ? std::vector<LocalQueue*>() : find_queues(*opened)) {
         auto batch = jobs_in(*opened, [&](const gossip::Delivery& message) {
             return jobs_since(queue->record(), message.topic).has_value();
         });
@@ -86,6 +87,7 @@ void AcceptedBatches::store(Accepted accepted, const std::vector<LocalQueue*>& q
         ++progress->open;
         if (!bytes) bytes = std::make_shared<const Bytes>(std::move(batch->bytes));
         queue->own_jobs().add(std::move(*batch), bytes, !opened->letter.to.empty(), on_stored, now);
+        queue->wake();
     }
     progress->end_one();
 }

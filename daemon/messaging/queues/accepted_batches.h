@@ -21,13 +21,16 @@ struct StoredJobs {
 // published, but a change of patterns may have come between.
 class AcceptedBatches {
 public:
+    // Returns the queues that may have jobs in the batch.
+    using FindQueues = std::function<std::vector<LocalQueue*>(const gossip::OpenedBatch&)>;
+
     explicit AcceptedBatches(const NodePort& node) : node_(node) {}
 
     void add(const gossip::Event& accepted);
     // Of a job in the batch that was added last. `on_stored` follows in a later turn.
     void when_stored(const JobId& job, std::function<void(const StoredJobs&)> on_stored);
     bool empty() const { return accepted_.empty(); }
-    void store(const std::vector<LocalQueue*>& queues, Instant now);
+    void store(const FindQueues& find_queues, Instant now);
     // This host has changed its network.
     void forget_streams() { last_seq_.clear(); }
 
@@ -44,7 +47,7 @@ private:
         std::vector<Waiter> waiters{};
     };
 
-    void store(Accepted accepted, const std::vector<LocalQueue*>& queues, Instant now);
+    void store(Accepted accepted, const FindQueues& find_queues, Instant now);
 
     const NodePort& node_;
     std::vector<Accepted> accepted_;

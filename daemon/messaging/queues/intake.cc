@@ -224,14 +224,15 @@ void OwnJobs::give_up(const std::string& problem) {
 // ---- from the flood -----------------------------------------------------------------------------
 
 bool FloodedJobs::has_more() const {
-    return cursor_ && !database_.is_backed_up() && !database_.is_failing() &&
-           database_.has_memory() && node_.state_of(*cursor_) == gossip::ReplayState::readable;
+    return reader_.cursor && !database_.is_backed_up() && !database_.is_failing() &&
+           database_.has_memory() &&
+           node_.state_of(*reader_.cursor) == gossip::ReplayState::readable;
 }
 
 // It goes back for a pattern that it has heard of late, and for what the disk has refused.
 void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
     const bool is_reset = std::exchange(resets_, database_.resets()) != database_.resets();
-    if (!cursor_ || std::exchange(has_failed_, false) || is_reset) topics_.clear();
+    if (reader_.number == 0 || std::exchange(has_failed_, false) || is_reset) topics_.clear();
     if (topics_ == record.topics) return;
     std::uint64_t since_ms = now.ms;
     for (const auto& topic : record.topics)
@@ -242,14 +243,13 @@ void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
     // The record was dated by another clock.
     const gossip::ReplayStart from{.since = age + node_.config().flood.clock_skew_max,
                                    .takes_late = true};
-    for (const auto& topic : topics_) node_.look_back({&topic.first, 1}, from);
-    const gossip::Cursor start = node_.begin_replay(from);
-    cursor_ ? cursor_->rewind(start) : void(cursor_ = start);
+    std::vector<std::string> patterns;
+    for (const auto& topic : topics_)
+        node_.look_back({&patterns.emplace_back(topic.first), 1}, from);
+    watch_.rewind(reader_, std::move(patterns), node_.begin_replay(from));
 }
 
 void FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
-    // Batches and messages of one turn, which then takes about a millisecond.
-    constexpr std::size_t kFloodLooksPerTurn = 1024;
     follow_topics(record, now);
     if (!has_more()) return;
     const auto is_job = [&](const gossip::Delivery& message) {
@@ -264,8 +264,8 @@ void FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
         }};
     std::vector<JobBatch> batches;
     std::vector<bool> are_awaited;
-    for (std::size_t looks = kFloodLooksPerTurn; looks > 0 && has_more();) {
-        const gossip::ReplayStep step = node_.replay(*cursor_, filter, looks);
+    for (std::size_t looks = FloodWatch::kLooksPerTurn; looks > 0 && has_more();) {
+        const gossip::ReplayStep step = node_.replay(*reader_.cursor, filter, looks);
         if (step.messages.empty() || own_.waits_for(step.messages.front().id.uid)) continue;
         const gossip::Delivery& first = step.messages.front();
         const auto publisher = publishers.find(first.publisher);
@@ -285,6 +285,7 @@ void FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
         are_awaited.push_back(is_awaited && batch->jobs.size() == batch->head.count);
         batches.push_back(std::move(*batch));
     }
+    watch_.rest_if_at_end(reader_);
     if (!batches.empty()) store(std::move(batches), std::move(are_awaited));
 }
 

@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "daemon/messaging/queues/flood_watch.h"
 #include "daemon/messaging/queues/replicator.h"
 
 // How new jobs get into a database: from this host's publishers, and from the flood.
@@ -111,31 +112,38 @@ private:
 // way, and the only one for a publisher that does not know the queue.
 class FloodedJobs {
 public:
-    FloodedJobs(NodePort& node, std::string queue, QueueDatabase& database, Replicator& replicator,
-                const OwnJobs& own)
+    // `wake` is called when there is more to read.
+    FloodedJobs(NodePort& node, FloodWatch& watch, std::string queue, QueueDatabase& database,
+                Replicator& replicator, const OwnJobs& own, std::function<void()> wake)
         : node_(node),
+          watch_(watch),
           queue_(std::move(queue)),
           database_(database),
           replicator_(replicator),
-          own_(own) {}
+          own_(own),
+          reader_{[this] { return has_more(); }, std::move(wake)} {}
+    ~FloodedJobs() { stop(); }
+    FloodedJobs(const FloodedJobs&) = delete;
+    FloodedJobs& operator=(const FloodedJobs&) = delete;
 
     // The other living hosts, each with the epoch of the run that waits for this host's word.
     std::map<crypto::NodeId, std::uint64_t> publishers;
 
-    void stop() { cursor_.reset(); }
-    bool has_more() const;
+    void stop() { watch_.remove(reader_); }
     void read(const api::QueueRecord& record, WallTime now);
 
 private:
+    bool has_more() const;
     void follow_topics(const api::QueueRecord& record, WallTime now);
     void store(std::vector<JobBatch> batches, std::vector<bool> are_awaited);
 
     NodePort& node_;
+    FloodWatch& watch_;
     std::string queue_;
     QueueDatabase& database_;
     Replicator& replicator_;
     const OwnJobs& own_;
-    std::optional<gossip::Cursor> cursor_;
+    FloodWatch::Reader reader_;
     api::Entries<std::uint64_t> topics_;  // that it has read so far
     std::uint64_t resets_ = 0;
     bool has_failed_ = false;  // to store some, which it has to read again

@@ -195,7 +195,7 @@ struct StoreStatus {
     std::uint64_t last_choice = 0;      // the revision that has last chosen a job or freed an id
     bool is_keyed = false;              // it has stored a keyed job, or make_keyed() was called
     std::uint64_t highest_stamp = 0;    // no open job has a higher one
-    bool has_followers = false;         // some job waits behind another of its key
+    bool has_followers = false;         // the end of a due job may make another due
     std::uint64_t last_open_batch = 0;  // the highest number of a batch with a job that is not done
 };
 
@@ -304,6 +304,8 @@ public:
     virtual std::vector<ListedJob> list(const JobQuery& query) = 0;
     // Of the batch with that job; empty if there is none.
     virtual Bytes bytes_of(const JobId& id) = 0;
+    // That job without the rest of its batch: see JobDigests. Empty if there is no such batch.
+    virtual Bytes excerpt_of(const JobId& id) = 0;
     virtual api::Entries<std::uint64_t> causes() = 0;
     virtual Retries retries() = 0;
     virtual std::optional<BlockedLines> blocked_lines() = 0;

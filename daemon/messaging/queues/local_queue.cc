@@ -18,7 +18,7 @@ LocalQueue::LocalQueue(QueueServices& services, const std::string& name, api::Qu
       database_(*services.disk, {services.node.identity().network, name}),
       replicator_(services.node, services.now, database_, name_, record, holders_, sender()) {
     database_.set_record(record.created, record.deleted);
-    database_.on_change = [this] { services_.is_changed = true; };
+    database_.on_change = [this] { wake(); };
     replicator_.on_stored = [this](const crypto::NodeId& holder, const StoredBatches& stored) {
         own_jobs_.note_stored(holder, stored);
     };
@@ -41,6 +41,7 @@ void LocalQueue::warn(const std::string& sentence) const {
 
 std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others) {
     const Now now = services_.now();
+    wake();
     const bool are_known = others != Others::awaited;
     // A holder that this host has not heard of since its start would pass for a forgotten one.
     const auto is_listed = [&](const std::string& holder) {
@@ -149,6 +150,11 @@ std::optional<Instant> LocalQueue::follow_use(const Rosters& rosters, Instant no
 
 bool LocalQueue::has_expired() const {
     return unused_since_ && services_.now().monotonic - *unused_since_ >= record_.expires;
+}
+
+bool LocalQueue::is_idle() const {
+    return record_.expires == Duration{} && !may_have_jobs() &&
+           (!seat_ || seat_->member.group().jobs().open().empty());
 }
 
 bool LocalQueue::may_have_jobs() const { return may_have_jobs_after(0) || !own_jobs_.is_idle(); }
@@ -293,7 +299,7 @@ void LocalQueue::note_refused(std::uint64_t size) {
     if (size > record_.max_bytes || now < refused_at_ + kStatePause) return;
     refused_size_ = size;
     refused_at_ = now;
-    services_.is_changed = true;
+    wake();
     for (const Holders::Holder& holder : holders_.all)
         if (!holders_.has_self && holder.is_alive) sender()(holder.id, JobRefused{size});
 }
@@ -389,6 +395,7 @@ api::Queue LocalQueue::describe(const Rosters& rosters) const {
 // ---- one turn -----------------------------------------------------------------------------------
 
 void LocalQueue::handle_mail(QueueMail::Incoming mail) {
+    wake();
     const Now now = services_.now();
     const crypto::NodeId& sender = mail.sender;
     QueueMessage::Body& body = mail.message.body;
@@ -435,6 +442,7 @@ bool LocalQueue::serve(Alarm& alarm) {
         refused_size_ = 0;
     holders_.has_self ? flooded_jobs_.read(record_, now.wall) : flooded_jobs_.stop();
     serve_seat(now, alarm);
+    services_.dispatch.workers.leases().look_at(name_.name);
     replicator_.serve(alarm);
     if (!has_stopped_) arbitration_.serve(boot_ ? boot_->wall : WallTime{}, now.monotonic, alarm);
     // The next job of a key is offered only when the end of the last one has been stored.

@@ -6,6 +6,7 @@
 #include "daemon/messaging/queues/handover.h"
 #include "daemon/messaging/queues/intake.h"
 #include "daemon/messaging/queues/queue_report.h"
+#include "daemon/messaging/queues/queue_timers.h"
 #include "daemon/messaging/queues/stamps.h"
 #include "daemon/messaging/queues/window.h"
 
@@ -19,7 +20,9 @@ struct QueueServices {
     Dispatch& dispatch;
     MemberNames& names;
     QueueMail mail{node};
-    std::shared_ptr<std::size_t> window_bytes = std::make_shared<std::size_t>(0);
+    FloodWatch flood{node};
+    QueueTimers to_serve{};
+    std::shared_ptr<WindowBytes> window_bytes = std::make_shared<WindowBytes>();
     std::uint64_t left = 0;  // see api::GroupRecord
     // Older jobs may have been started without a record of it, as before a crash. That stays so
     // over clean restarts.
@@ -27,7 +30,6 @@ struct QueueServices {
     // The file still says that the daemon has stopped. A crash would leave no doubt about the jobs
     // that were handed out, so none is.
     bool seems_stopped = false;
-    bool is_changed = true;  // the queues have to be served
     std::uint64_t moment = 0;
 
     // See JobStamps. It rises with the clock, so no answer to an earlier run is taken.
@@ -106,9 +108,12 @@ public:
 
     std::optional<ApiError> ask(JobCommand command, JobCommands::OnResult on_result);
     void handle_mail(QueueMail::Incoming mail);
+    // Something has happened to it. serve() is called only after this, and at its alarm.
+    void wake() { services_.to_serve.wake(name_.name); }
     // Returns whether follow() is due.
     bool serve(Alarm& alarm);
-    bool has_work() const { return flooded_jobs_.has_more(); }
+    // Whether it has no job, and so nothing that the passing of time could change.
+    bool is_idle() const;
 
     api::Queue describe(const Rosters& rosters) const;
     // The jobs that this host still has to hand over; at least 1 until it may go.
@@ -162,7 +167,8 @@ private:
     OwnJobs own_jobs_{database_, replicator_, holders_, sender()};
     JobStamps stamps_{database_, replicator_, holders_, [this] { return services_.next_moment(); },
                       sender()};
-    FloodedJobs flooded_jobs_{services_.node, name_.name, database_, replicator_, own_jobs_};
+    FloodedJobs flooded_jobs_{services_.node, services_.flood, name_.name,        database_,
+                              replicator_,    own_jobs_,       [this] { wake(); }};
     JobServer server_{services_.node, database_, sender()};
     JobCommands commands_{services_.now, database_, replicator_, holders_, sender()};
     Handover handover_{database_, replicator_, record_, holders_};

@@ -79,10 +79,12 @@ struct JobRead {
     std::vector<std::string> patterns{};
     bool takes_outlines = false;
     std::vector<JobId> fetch{};  // if any: it asks only for their batches
+    std::optional<bool> wants_excerpts{};  // in the place of those batches: see JobDigests
 
     static void fields(auto& io, auto& self) {
         io(self.reader, self.after, self.patterns);
         io.appended(self.takes_outlines, self.fetch);
+        io.tail(self.wants_excerpts);
     }
 };
 

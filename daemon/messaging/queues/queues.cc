@@ -1,6 +1,7 @@
 #include "daemon/messaging/queues/queues.h"
 
 #include <algorithm>
+#include <cstdlib>
 
 #include "api/saved_queues.h"
 #include "base/deadline.h"
@@ -11,6 +12,29 @@
 #include "daemon/messaging/queues/redeclaration.h"
 
 namespace hearsay::host {
+namespace {
+
+// Returns what queues depend on, and what may change without an event.
+Bytes describe_hosts(const NodePort& node) {
+    Bytes bytes;
+    ByteWriter writer(bytes);
+    for (const gossip::MemberSnapshot& host : node.snapshot().members) {
+        writer.bytes(host.id.view());
+        writer.u64(host.epoch);
+        for (const bool flag : {host.is_gone(), host.has_presence, host.is_leaf, host.is_auto_leaf})
+            writer.u8(flag ? 1 : 0);
+    }
+    for (const gossip::KeepingSnapshot::Host& host : node.keeping().hosts)
+        writer.u8(static_cast<std::uint8_t>(host.standing));
+    writer.u64(node.remembered_hosts().size());
+    writer.u64(
+        static_cast<std::uint64_t>(std::ranges::count_if(node.values(), [](const auto* value) {
+            return value->key.starts_with(api::kQueuePrefix);
+        })));
+    return bytes;
+}
+
+}  // namespace
 
 // ---- records ------------------------------------------------------------------------------------
 
@@ -64,6 +88,7 @@ void DurableQueues::set_record(const std::string& name, Entry& entry,
         entry.queue->close("the queue has been deleted");
         entry.queue.reset();
         std::erase(living_, &entry);
+        by_topic_.erase(entry.number);
         entry.cancelled = 0;
         entry.outages = {};
         entry.kept_after.reset();
@@ -80,10 +105,13 @@ void DurableQueues::set_record(const std::string& name, Entry& entry,
             [](const QueueDisk::Outcome&) {});
     } else if (!entry.queue) {
         entry.queue = std::make_unique<LocalQueue>(services_, name, entry.record);
+        entry.number = ++last_number_;
         living_.push_back(&entry);
     }
+    if (entry.queue) by_topic_.set(entry.number, entry, patterns_of(record));
     feed_.note_patterns_changed();
-    is_unsaved_ = is_stale_ = true;
+    is_unsaved_ = true;
+    note_change(name);
 }
 
 // A change that this host makes, and so has to announce.
@@ -104,25 +132,22 @@ void DurableQueues::update_record(const std::string& name, Entry& entry) {
     }
     if (entry.cancelled == 0) return;
     if (const Instant due = entry.counted_at + LocalQueue::kStatePause;
-        refreshed_at_ < due && !has_stopped_) {
-        refresh_at_ = earliest(due, refresh_at_);
-        return;
-    }
+        refreshed_at_ < due && !has_stopped_)
+        return to_follow_.set(name, due);
     entry.counted_at = refreshed_at_;
     record.cancelled += std::exchange(entry.cancelled, 0);
     change_record(name, record);
 }
 
 // A stored record may lack the setting, or the queue has taken keyed jobs from the flood.
-void DurableQueues::restore_keyed() {
-    for (Entry* const entry : living_) {
-        if (entry->record.is_keyed || !entry->queue->database().status().is_keyed) continue;
-        api::QueueRecord record = entry->record;
-        record.is_keyed = true;
-        change_record(entry->queue->name(), record);
-        services_.dispatch.workers.warn("queue " + entry->queue->name() +
-                                        " has jobs with keys, so it is now keyed");
-    }
+bool DurableQueues::restore_keyed(Entry& entry) {
+    if (entry.record.is_keyed || !entry.queue->database().status().is_keyed) return false;
+    api::QueueRecord record = entry.record;
+    record.is_keyed = true;
+    change_record(entry.queue->name(), record);
+    services_.dispatch.workers.warn("queue " + entry.queue->name() +
+                                    " has jobs with keys, so it is now keyed");
+    return true;
 }
 
 bool DurableQueues::has_changed_network() const {
@@ -140,6 +165,8 @@ void DurableQueues::follow_network() {
         entry.queue->close("this host has left its network");
     }
     living_.clear();
+    by_topic_ = {};
+    note_change_of_all();
     entries_.clear();
     accepted_.forget_streams();
     network_ = network;
@@ -241,17 +268,14 @@ void DurableQueues::plan_passing_on(const std::string& name, Entry& entry, const
     }
 }
 
-void DurableQueues::announce(Entry& entry) {
+void DurableQueues::announce(const std::string& name, Entry& entry) {
     const Instant time = now().monotonic;
     LocalQueue::Seat* const seat = entry.queue ? entry.queue->seat() : nullptr;
-    const auto wake_at = [&](Instant at) {
-        if (at != Instant::max()) refresh_at_ = earliest(at, refresh_at_);
-    };
     // The refusal would be a finding, although nobody here has done anything forbidden.
     if (!services_.node.allows(services_.node.identity().id, entry.value.key())) return;
     if (seat == nullptr) {
-        if (time < entry.passes_on_from) return wake_at(entry.passes_on_from);
-        wake_at(entry.passes_on_until);
+        if (time < entry.passes_on_from) return to_follow_.set(name, entry.passes_on_from);
+        to_follow_.set(name, entry.passes_on_until);
     }
     api::QueueValue value{entry.record};
     if (seat != nullptr)
@@ -267,42 +291,88 @@ void DurableQueues::announce(Entry& entry) {
         value.queue.former_topics.empty() ? value.queue.topics.pop_back()
                                           : value.queue.former_topics.pop_back();
     entry.value.set(std::move(text), time);
-    wake_at(entry.value.due().value_or(Instant::max()));
+    to_follow_.set(name, entry.value.due());
+}
+
+void DurableQueues::note_change(const std::string& name, Instant not_before) {
+    if (now().monotonic < not_before)
+        to_follow_.set(name, not_before);
+    else
+        to_follow_.wake(name);
+    if (const auto found = entries_.find(name); found != entries_.end())
+        found->second.changed_at = now().monotonic;
+}
+
+void DurableQueues::note_change_of_all() {
+    are_all_stale_ = true;
+    all_changed_at_ = now().monotonic;
+}
+
+Rosters DurableQueues::refresh(const std::string& name) {
+    to_follow_.wake(name);
+    return refresh();
+}
+
+Rosters DurableQueues::refresh_all() {
+    are_all_stale_ = true;
+    return refresh();
 }
 
 Rosters DurableQueues::refresh() {
     follow_network();
-    Rosters rosters = read_rosters(services_.node);
-    for (Entry* const entry : living_)
-        is_unsaved_ |= entry->outages.follow(*entry->queue, rosters, services_.node.sync().values,
-                                             now().monotonic);
+    refreshed_at_ = now().monotonic;
+    std::set<std::string> names = to_follow_.take_due(refreshed_at_);
+    const bool is_for_all = std::exchange(are_all_stale_, false);
+    Rosters rosters = read_rosters(services_.node, is_for_all ? nullptr : &names);
+    refresh_pause_ = rosters.pause;
+    if (is_for_all) {
+        for (const auto& [name, entry] : entries_) names.insert(name);
+        for (const auto& [name, roster] : rosters.by_queue) names.insert(name);
+    }
+    for (const std::string& name : names)
+        if (const LocalQueue* const queue = find(name))
+            is_unsaved_ |= entries_.at(name).outages.follow(
+                *queue, rosters, services_.node.sync().values, refreshed_at_);
     learn_records(rosters);
     is_host_ephemeral_ = std::ranges::any_of(rosters.keeping.hosts, [&](const auto& host) {
         return host.id == rosters.snapshot.self && host.is_passing;
     });
-    is_stale_ = false;
-    refresh_at_.reset();
-    refreshed_at_ = now().monotonic;
-    refresh_pause_ = rosters.pause;
-    services_.is_changed = true;
     if (entries_.empty()) return rosters;
     const Others others = others_of(services_.node, rosters);
-    for (auto& [name, entry] : entries_) {
-        const std::uint64_t term = entry.record.term;
-        if (entry.queue) refresh_at_ = earliest(refresh_at_, entry.queue->follow(rosters, others));
-        if (!has_stopped_) plan_passing_on(name, entry, rosters);
-        const bool has_chosen = entry.record.term != term;
-        if (has_chosen) {
-            entry.passes_on_from = refreshed_at_;
-            is_unsaved_ = true;
-            feed_.note_patterns_changed();
-        }
-        if (entry.queue) update_record(name, entry);
-        // A host that stops announces only the holders that it has chosen since.
-        if (has_stopped_ && !has_chosen && !entry.value.due()) continue;
-        announce(entry);
-    }
+    for (const std::string& name : names)
+        if (const auto found = entries_.find(name); found != entries_.end())
+            follow(name, found->second, rosters, others);
     return rosters;
+}
+
+void DurableQueues::follow(const std::string& name, Entry& entry, const Rosters& rosters,
+                           Others others) {
+    to_follow_.cancel(name);
+    const std::uint64_t term = entry.record.term;
+    if (entry.queue) to_follow_.set(name, entry.queue->follow(rosters, others));
+    if (!has_stopped_) plan_passing_on(name, entry, rosters);
+    const bool has_chosen = entry.record.term != term;
+    if (has_chosen) {
+        entry.passes_on_from = refreshed_at_;
+        is_unsaved_ = true;
+        feed_.note_patterns_changed();
+    }
+    if (entry.queue) update_record(name, entry);
+    // A host that stops announces only the holders that it has chosen since.
+    if (!has_stopped_ || has_chosen || entry.value.due()) announce(name, entry);
+}
+
+// An idle queue is left alone once it has settled, unless the hosts have changed.
+void DurableQueues::look_for_unannounced_changes() {
+    if (Bytes hosts = describe_hosts(services_.node); hosts != hosts_) {
+        hosts_ = std::move(hosts);
+        note_change_of_all();
+    }
+    const Instant time = now().monotonic;
+    for (const auto& [name, entry] : entries_)
+        if (time < std::max(entry.changed_at, all_changed_at_) + kSettledAfter ||
+            (entry.queue && !entry.queue->is_idle()))
+            to_follow_.wake(name);
 }
 
 // ---- what the node says -------------------------------------------------------------------------
@@ -314,7 +384,8 @@ bool DurableQueues::take(const gossip::Delivery& delivery) {
     if (found == entries_.end() || !found->second.queue) return true;
     if (LocalQueue::Seat* const seat = found->second.queue->seat())
         seat->member.handle_update(delivery, now());
-    return services_.is_changed = true;
+    found->second.queue->wake();
+    return true;
 }
 
 void DurableQueues::handle_event(const gossip::Event& event) {
@@ -323,22 +394,30 @@ void DurableQueues::handle_event(const gossip::Event& event) {
     if (event.kind == value_changed ? !event.name.starts_with(api::kQueuePrefix)
                                     : entries_.empty() && other_networks_.empty())
         return;
-    if (event.kind == value_changed && event.name.ends_with(api::kStateSuffix)) {
-        refresh_at_ = earliest(refreshed_at_ + kCountsPause + 4 * refresh_pause_, refresh_at_);
-        return;
-    }
-    for (Entry* const entry : living_)
-        if (LocalQueue::Seat* const seat = entry->queue->seat())
+    const auto tell_member = [&](Entry& entry) {
+        if (LocalQueue::Seat* const seat = entry.queue ? entry.queue->seat() : nullptr)
             seat->member.handle_event(event, now());
-    if (event.kind == value_changed && now().monotonic < refreshed_at_ + refresh_pause_)
-        refresh_at_ = earliest(refreshed_at_ + refresh_pause_, refresh_at_);
-    else
-        is_stale_ = true;
+    };
+    std::string name;  // of the one queue that it concerns
+    if (event.kind == value_changed) name = event.name.substr(api::kQueuePrefix.size());
+    name.resize(std::min(name.size(), name.find('/')));
+    if (!NamedReaders::is_valid_name(name)) {
+        for (Entry* const entry : living_) tell_member(*entry);
+        note_change_of_all();
+    } else if (event.name.ends_with(api::kStateSuffix) &&
+               event.name != GroupName{name, true}.key()) {
+        to_follow_.set(name, refreshed_at_ + kCountsPause + 4 * refresh_pause_);
+    } else {
+        if (const auto found = entries_.find(name); found != entries_.end())
+            tell_member(found->second);
+        note_change(name, refreshed_at_ + refresh_pause_);
+    }
 }
 
 void DurableQueues::handle_reload() {
     for (Entry* const entry : living_)
         if (LocalQueue::Seat* const seat = entry->queue->seat()) seat->window.read_again();
+    note_change_of_all();
 }
 
 void DurableQueues::handle_mail(QueueMail::Incoming mail) {
@@ -349,7 +428,7 @@ void DurableQueues::handle_mail(QueueMail::Incoming mail) {
         // Its sender may have no right to show the record, and so would never be contradicted.
         entry.passes_on_from = now().monotonic;
         entry.passes_on_until = now().monotonic + kDeletionShownFor;
-        is_stale_ = true;
+        note_change(found->first);
     } else if (entry.queue && mail.message.deleted < entry.record.created) {
         entry.queue->handle_mail(std::move(mail));
     }
@@ -364,47 +443,76 @@ void DurableQueues::add_patterns_to(std::set<std::string>& patterns) const {
 // ---- one turn -----------------------------------------------------------------------------------
 
 bool DurableQueues::has_work() const {
-    return is_stale_ || has_changed_network() || services_.mail.has_incoming() ||
-           !accepted_.empty() || !removals_.empty() || (!living_.empty() && services_.is_changed) ||
-           std::ranges::any_of(living_, [](const Entry* one) { return one->queue->has_work(); });
+    return is_stale() || is_look_due_ || services_.mail.has_incoming() || !accepted_.empty() ||
+           !removals_.empty() || services_.to_serve.has_woken() || services_.flood.has_more();
+}
+
+void DurableQueues::wake_all() {
+    for (Entry* const entry : living_) entry->queue->wake();
+}
+
+std::vector<LocalQueue*> DurableQueues::find_takers(const gossip::OpenedBatch& batch) {
+    std::vector<LocalQueue*> queues;
+    for (std::string_view last; const gossip::Delivery& message : batch.messages) {
+        if (std::exchange(last, message.topic) == message.topic) continue;
+        for (const Entry* const entry : by_topic_.find(message.topic))
+            if (std::ranges::count(queues, entry->queue.get()) == 0)
+                queues.push_back(entry->queue.get());
+    }
+    return queues;
 }
 
 void DurableQueues::serve() {
+    const Now time = now();
     for (const auto& removal : std::exchange(removals_, {})) removal();
-    restore_keyed();
-    if (is_stale_ || has_changed_network() ||
-        refresh_at_.value_or(Instant::max()) <= now().monotonic)
+    if (std::exchange(is_look_due_, false)) look_for_unannounced_changes();
+    if (is_stale() || to_follow_.next_deadline().value_or(Instant::max()) <= time.monotonic)
         refresh();
-    services_.is_changed = false;
-    alarm_ = {};
-    if (!accepted_.empty()) accepted_.store(all(), now().monotonic);
+    // Due times are by the wall clock, and alarms are not.
+    const bool has_clock_stepped = std::abs(gossip::clock_step_ms(std::exchange(served_at_, time),
+                                                                  time)) > gossip::kClockErrorMs;
+    const bool is_draining = services_.dispatch.is_draining;
+    if (std::exchange(was_draining_, is_draining) != is_draining || has_clock_stepped) wake_all();
+    for (const std::string& name : std::exchange(starved_, {})) services_.to_serve.wake(name);
+    if (!accepted_.empty())
+        accepted_.store([this](const auto& batch) { return find_takers(batch); }, time.monotonic);
     for (QueueMail::Incoming& mail : services_.mail.take_incoming()) handle_mail(std::move(mail));
-    for (Entry* const entry : living_) {
-        LocalQueue& queue = *entry->queue;
-        if (const QueueDatabase& database = queue.database();
-            database.is_known() && !database.has_failed())
-            is_unsaved_ |=
-                entry->outages.note_stored(database.status().last_batch, now().monotonic);
-        const bool was_member = queue.seat() != nullptr;
-        // Its value changes with the number of its workers.
-        std::pair<std::size_t, std::size_t> workers;
-        if (was_member) {
-            const Workers& own = queue.seat()->member.group().workers();
-            workers = {own.count(), own.count_recallable()};
-        }
-        if (std::exchange(entry->workers, workers) != workers && !has_stopped_) announce(*entry);
-        is_stale_ |= queue.serve(alarm_);
-        if (was_member && queue.seat() == nullptr) entry->value.unset();
+    services_.flood.read();
+    for (const std::string& name : services_.to_serve.take_due(now().monotonic))
+        if (exists(name)) serve(entries_.at(name));
+}
+
+void DurableQueues::serve(Entry& entry) {
+    ++visits_;
+    // The queue is served once it has followed its new record.
+    if (restore_keyed(entry)) return;
+    LocalQueue& queue = *entry.queue;
+    const std::string& name = queue.name();
+    const QueueDatabase& database = queue.database();
+    if (!database.has_memory()) starved_.insert(name);
+    if (database.is_known() && !database.has_failed())
+        is_unsaved_ |= entry.outages.note_stored(database.status().last_batch, now().monotonic);
+    const bool was_member = queue.seat() != nullptr;
+    // Its value changes with the number of its workers.
+    std::pair<std::size_t, std::size_t> workers;
+    if (was_member) {
+        const Workers& own = queue.seat()->member.group().workers();
+        workers = {own.count(), own.count_recallable()};
     }
+    if (std::exchange(entry.workers, workers) != workers && !has_stopped_) announce(name, entry);
+    Alarm alarm;
+    if (queue.serve(alarm)) note_change(name);
+    services_.to_serve.set(name, alarm.at);
+    if (was_member && queue.seat() == nullptr) entry.value.unset();
 }
 
 std::optional<Instant> DurableQueues::next_deadline() const {
-    return earliest(alarm_.at, refresh_at_);
+    return earliest(services_.to_serve.next_deadline(), to_follow_.next_deadline());
 }
 
 void DurableQueues::leave(Duration spent) {
     if (std::exchange(has_stopped_, true)) return;
-    is_stale_ = true;
+    note_change_of_all();
     is_unsaved_ |= !entries_.empty();
     for (Entry* const entry : living_) entry->queue->leave(spent);
 }
@@ -458,7 +566,7 @@ bool DurableQueues::decode(ByteView content) {
     // A full disk must not stop the work that would make room on it.
     confirmations().add([this](const std::string& /*problem*/) {
         services_.seems_stopped = false;
-        services_.is_changed = true;
+        wake_all();
     });
     // A publisher may come before the first turn.
     follow_network();
@@ -488,7 +596,7 @@ std::optional<ApiError> DurableQueues::refuse_change(const std::string& name,
 }
 
 std::optional<ApiError> DurableQueues::create(const QueueOrder& order) {
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh(order.name);
     if (auto error = refuse_change(order.name, rosters)) return error;
     const auto known = entries_.find(order.name);
     const auto before = known == entries_.end() ? api::QueueRecord{} : known->second.record;
@@ -515,7 +623,7 @@ std::optional<ApiError> DurableQueues::refuse_setting(const std::string& name,
 }
 
 std::optional<ApiError> DurableQueues::set(const QueueOrder& order) {
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh(order.name);
     if (auto error = refuse_setting(order.name, rosters)) return error;
     api::QueueRecord record = entries_.at(order.name).record;
     if (auto error = apply_order(order, record, rosters, now().wall)) return error;
@@ -524,7 +632,7 @@ std::optional<ApiError> DurableQueues::set(const QueueOrder& order) {
 }
 
 std::optional<ApiError> DurableQueues::set_paused(const std::string& name, bool is_paused) {
-    if (auto error = refuse_setting(name, refresh())) return error;
+    if (auto error = refuse_setting(name, refresh(name))) return error;
     const Entry& entry = entries_.at(name);
     if (!is_paused) entry.queue->stop_withholding();
     api::QueueRecord record = entry.record;
@@ -537,7 +645,7 @@ std::optional<ApiError> DurableQueues::set_paused(const std::string& name, bool 
 }
 
 std::optional<ApiError> DurableQueues::refuse_removal(const std::string& name) {
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh(name);
     if (find(name) == nullptr) return no_such_queue(name);
     if (auto error = refuse_change(name, rosters)) return error;
     const api::Queue listed = find(name)->describe(rosters);
@@ -609,7 +717,7 @@ std::string DurableQueues::warn_of_unused(const WorkRequest& request) const {
 std::optional<ApiError> DurableQueues::subscribe(const WorkRequest& request, Program& client) {
     if (has_stopped_) return error_of(refusals::kLeaving);
     const std::string& name = request.group.name;
-    if (is_stale_ && !exists(name)) refresh();  // its record may just have arrived
+    if (is_stale() && !exists(name)) refresh();  // its record may just have arrived
     if (!exists(name)) {
         ApiError error = unknown_queue(name);
         if (error.code == "no_such_queue")
@@ -619,7 +727,7 @@ std::optional<ApiError> DurableQueues::subscribe(const WorkRequest& request, Pro
     }
     if (auto error = services_.dispatch.workers.refuse(request, client)) return error;
     LocalQueue& queue = *entries_.at(name).queue;
-    is_stale_ |= queue.seat() == nullptr;
+    if (queue.seat() == nullptr) note_change(name);
     LocalQueue::Seat& seat = queue.join();
     services_.dispatch.workers.add(request, client, seat.member, seat.window, false);
     return std::nullopt;
@@ -630,22 +738,22 @@ std::optional<ApiError> DurableQueues::subscribe(const WorkRequest& request, Pro
 api::Texts DurableQueues::queues_of(std::string_view topic) {
     if (has_changed_network()) follow_network();
     api::Texts names;
-    for (const Entry* const entry : living_)
+    for (const Entry* const entry : by_topic_.find(topic))
         if (jobs_since(entry->record, topic)) names.push_back(entry->queue->name());
     return names;
 }
 
-std::uint64_t DurableQueues::job_group_of(std::string_view topic) const {
+std::uint64_t DurableQueues::job_group_of(std::string_view topic) {
     const std::hash<std::string_view> hash;
     std::uint64_t group = 0;
-    for (const Entry* const entry : living_)
+    for (const Entry* const entry : by_topic_.find(topic))
         if (jobs_since(entry->record, topic)) group += hash(entry->queue->name());
     return group;
 }
 
 std::optional<ApiError> DurableQueues::refuse_topic(const std::string& name,
                                                     std::string_view topic) {
-    if (is_stale_ || has_changed_network()) refresh();
+    if (is_stale()) refresh();
     const LocalQueue* const queue = find(name);
     if (queue == nullptr) return unknown_queue(name);
     if (jobs_since(queue->record(), topic)) return std::nullopt;
@@ -656,7 +764,7 @@ std::optional<ApiError> DurableQueues::refuse_topic(const std::string& name,
 std::optional<ApiError> DurableQueues::refuse_job(std::string_view topic, std::size_t size,
                                                   std::uint64_t copies) {
     if (has_stopped_) return error_of(refusals::kLeaving);
-    for (const Entry* const entry : living_) {
+    for (const Entry* const entry : by_topic_.find(topic)) {
         if (!jobs_since(entry->record, topic)) continue;
         LocalQueue& queue = *entry->queue;
         // Unlike `queue_full`, this is not worth waiting for.
@@ -677,14 +785,14 @@ std::optional<ApiError> DurableQueues::refuse_job(std::string_view topic, std::s
 }
 
 void DurableQueues::expect_job(std::string_view topic, std::size_t size) {
-    for (Entry* const entry : living_)
+    for (Entry* const entry : by_topic_.find(topic))
         if (jobs_since(entry->record, topic)) entry->queue->own_jobs().expect(size);
 }
 
 std::optional<ApiError> DurableQueues::refuse_key(std::string_view topic) {
     if (has_stopped_) return error_of(refusals::kLeaving);
-    if (is_stale_) refresh();
-    for (const Entry* const entry : living_) {
+    if (is_stale()) refresh();
+    for (const Entry* const entry : by_topic_.find(topic)) {
         auto error = jobs_since(entry->record, topic) ? entry->queue->refuse_key() : std::nullopt;
         if (error && !entry->record.is_keyed && is_catching_up(services_.node.sync().values))
             return ApiError{"busy", "this host has not caught up with the network, and so far " +
@@ -696,12 +804,12 @@ std::optional<ApiError> DurableQueues::refuse_key(std::string_view topic) {
 
 std::optional<JobStamp> DurableQueues::stamp_job(std::string_view topic, std::uint64_t arrived_at,
                                                  const std::function<void()>& on_ready) {
-    services_.is_changed = true;
     std::uint64_t stamp = std::max(now().wall.ms * 1000, last_stamp_ + 1);
     bool is_assured = true;
     api::Texts names;
-    for (Entry* const entry : living_) {
+    for (Entry* const entry : by_topic_.find(topic)) {
         if (!jobs_since(entry->record, topic)) continue;
+        entry->queue->wake();
         const auto floor = entry->queue->stamps().floor_for(arrived_at, on_ready, now().monotonic);
         if (!floor) return std::nullopt;
         stamp = std::max(stamp, floor->stamp + 1);
@@ -716,7 +824,7 @@ std::optional<JobStamp> DurableQueues::stamp_job(std::string_view topic, std::ui
 
 api::Queues DurableQueues::list() {
     api::Queues listed;
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh_all();
     listed.is_retired = rosters.retired.contains(rosters.snapshot.self);
     for (const auto& [name, entry] : entries_) {
         if (!entry.queue) continue;
@@ -728,22 +836,22 @@ api::Queues DurableQueues::list() {
 
 std::optional<ApiError> DurableQueues::ask(const std::string& name, JobCommand command,
                                            JobCommands::OnResult on_result) {
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh(name);
     if (find(name) == nullptr) return no_such_queue(name);
     if (command.changes_jobs())
         if (auto error = refuse_change(name, rosters)) return error;
     Entry& entry = entries_.at(name);
-    auto count = [this, &entry, cancels = command.verb == JobCommand::Verb::cancel,
+    auto count = [this, name, &entry, cancels = command.verb == JobCommand::Verb::cancel,
                   pass_on = std::move(on_result)](std::optional<CommandResult> result) {
         if (result && cancels) entry.cancelled += result->count;
-        is_stale_ |= cancels;
+        if (cancels) note_change(name);
         pass_on(std::move(result));
     };
     return entry.queue->ask(std::move(command), std::move(count));
 }
 
 std::optional<ApiError> DurableQueues::retire(bool is_on, std::uint64_t& jobs) {
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh_all();
     const bool is_retired = rosters.retired.contains(rosters.snapshot.self);
     if (!is_on && is_retired) services_.node.unset_value(api::kRetiredKey);
     if (!is_on) return std::nullopt;
@@ -765,7 +873,7 @@ std::optional<ApiError> DurableQueues::retire(bool is_on, std::uint64_t& jobs) {
 
 std::string DurableQueues::warn_of_losing(const crypto::NodeId& host) {
     if (living_.empty()) return "";
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh_all();
     return warn_of_lost_host(all(), rosters, host);
 }
 
@@ -776,7 +884,7 @@ api::Texts DurableQueues::warn_of_decision(const std::optional<crypto::NodeId>& 
 
 std::optional<ApiError> DurableQueues::release(const std::string& name,
                                                const crypto::NodeId& publisher) {
-    const Rosters rosters = refresh();
+    const Rosters rosters = refresh(name);
     if (auto error = refuse_setting(name, rosters)) return error;
     return release_jobs_of(publisher, *entries_.at(name).queue, rosters, services_.node,
                            now().wall);
@@ -784,7 +892,7 @@ std::optional<ApiError> DurableQueues::release(const std::string& name,
 
 std::optional<ApiError> DurableQueues::allow_import(const std::string& name,
                                                     const crypto::NetworkId& former) {
-    is_stale_ = true;
+    note_change(name);
     return announce_import(former, {name, true}, services_.node, now().wall);
 }
 
@@ -805,8 +913,8 @@ std::string DurableQueues::unrecallable_workers(const std::string& name) {
 // The pause is in the record, so it outlasts an import that is broken off, and this daemon.
 void DurableQueues::note_import(const std::string& name, bool goes_on) {
     if (!is_keyed(name)) return;
-    services_.is_changed = true;
     Entry& entry = entries_.at(name);
+    entry.queue->wake();
     entry.queue->note_import(goes_on);
     api::QueueRecord record = entry.record;
     if (goes_on ? record.is_paused() : record.pauses != entry.import_pause) return;
@@ -820,7 +928,7 @@ void DurableQueues::begin_import() {
 }
 
 QueueDatabase* DurableQueues::database_of(const std::string& name) {
-    services_.is_changed = true;
+    services_.to_serve.wake(name);
     return exists(name) ? &entries_.at(name).queue->database() : nullptr;
 }
 

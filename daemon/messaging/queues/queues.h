@@ -27,10 +27,16 @@ public:
     // Hosts that could all pass a record on wait for up to this, so that one is enough.
     static constexpr Duration kPassOnWithin = std::chrono::seconds(3);
     static constexpr Duration kDeletionShownFor = std::chrono::minutes(1);
+    // What a change of hosts or values means may depend on its age, for less than this time.
+    static constexpr Duration kSettledAfter = 3 * Outages::kRememberedFor;
 
     DurableQueues(NodePort& node, const ApiClock& now, QueueDisk* disk, Feed& feed,
                   MemberNames& names, Dispatch& dispatch)
-        : services_{node, now, disk, dispatch, names}, feed_(feed) {}
+        : services_{node, now, disk, dispatch, names}, feed_(feed) {
+        dispatch.workers.on_queue_news = [this](const std::string& name) {
+            services_.to_serve.wake(name);
+        };
+    }
 
     // confirmations() tell when these are on disk. Precondition: the options are within bounds.
     // A queue that exists is left as it is: see redeclaration.h.
@@ -66,7 +72,7 @@ public:
     // Whether this host has joined with an invitation for ephemeral hosts.
     bool is_host_ephemeral() const { return is_host_ephemeral_; }
     // See PublishOptions::job_group.
-    std::uint64_t job_group_of(std::string_view topic) const;
+    std::uint64_t job_group_of(std::string_view topic);
     // Why it would not be one of that queue.
     std::optional<ApiError> refuse_topic(const std::string& name, std::string_view topic);
     // To be called before a job is published, and expect() after that. `copies`: see LocalQueue.
@@ -111,12 +117,14 @@ public:
     void handle_event(const gossip::Event& event);
     void handle_reload();
     // To be called every few seconds, as the restart of another host is not always an event.
-    void look_again() { is_stale_ |= !entries_.empty(); }
+    void look_again() { is_look_due_ = !entries_.empty(); }
     void add_patterns_to(std::set<std::string>& patterns) const;
 
     bool has_work() const;
-    // Not while the node delivers.
+    // It visits only the queues that are due. Not while the node delivers.
     void serve();
+    // How often it has visited a queue.
+    std::uint64_t count_visits() const { return visits_; }
     std::optional<Instant> next_deadline() const;
     // The daemon stops. Precondition: the node has not been told yet.
     void leave(Duration spent);
@@ -137,6 +145,8 @@ private:
         api::QueueRecord record;
         OwnValue value;
         std::unique_ptr<LocalQueue> queue{};  // null: it has been deleted
+        std::uint64_t number = 0;  // of that queue, in the order in which this host has met them
+        Instant changed_at{};      // when its record or one of its values last did
         // While this host is no member: from when on, and until when, its value has the record.
         Instant passes_on_from = Instant::max();
         Instant passes_on_until = Instant::max();
@@ -163,22 +173,39 @@ private:
     std::optional<ApiError> refuse_removal(const std::string& name);
     void change_record(const std::string& name, const api::QueueRecord& record);
     void update_record(const std::string& name, Entry& entry);
-    void restore_keyed();
+    // Returns whether it has changed the record.
+    bool restore_keyed(Entry& entry);
     bool has_changed_network() const;
     void follow_network();
+    bool is_stale() const {
+        return are_all_stale_ || to_follow_.has_woken() || has_changed_network();
+    }
+    void note_change(const std::string& name, Instant not_before = {});
+    void note_change_of_all();
+    // These read the values of the queues that are due, and also of that queue or of all. The
+    // result has no other queue.
     Rosters refresh();
+    Rosters refresh(const std::string& name);
+    Rosters refresh_all();
+    void follow(const std::string& name, Entry& entry, const Rosters& rosters, Others others);
+    void look_for_unannounced_changes();
     void learn_deletion(const std::string& name, Entry& entry, api::QueueRecord record,
                         const Rosters& rosters);
     void learn_records(const Rosters& rosters);
     void plan_passing_on(const std::string& name, Entry& entry, const Rosters& rosters);
-    void announce(Entry& entry);
+    void announce(const std::string& name, Entry& entry);
     void handle_mail(QueueMail::Incoming mail);
+    std::vector<LocalQueue*> find_takers(const gossip::OpenedBatch& batch);
+    void wake_all();
+    void serve(Entry& entry);
 
     QueueServices services_;
     Feed& feed_;
     crypto::NetworkId network_;
     std::map<std::string, Entry> entries_;
     std::vector<Entry*> living_;  // those that have a queue
+    TopicIndex<Entry> by_topic_;  // likewise
+    std::uint64_t last_number_ = 0;
     // Of the networks that this host is not in now. Their databases stay too.
     std::map<crypto::NetworkId, std::map<std::string, api::QueueRecord>> other_networks_;
     AcceptedBatches accepted_{services_.node};
@@ -187,11 +214,18 @@ private:
 
     std::uint64_t last_stamp_ = 0;
     bool is_host_ephemeral_ = false;
-    bool is_stale_ = true;  // values or members have changed
-    std::optional<Instant> refresh_at_;
+    bool are_all_stale_ = true;  // as members or rules have changed
+    bool is_look_due_ = false;
+    bool was_draining_ = false;
+    QueueTimers to_follow_;  // whose values have to be read again
     Instant refreshed_at_{};
     Duration refresh_pause_{};  // see Rosters::pause
-    Alarm alarm_;
+    Instant all_changed_at_{};
+    Bytes hosts_;  // see describe_hosts()
+    Now served_at_ = now();
+    // The queues that may wait for memory, which another queue's transaction frees.
+    std::set<std::string> starved_;
+    std::uint64_t visits_ = 0;
     bool is_unsaved_ = false;
     bool has_stopped_ = false;
 };

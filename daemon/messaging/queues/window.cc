@@ -23,9 +23,14 @@ std::uint64_t line_hash_of(const gossip::Delivery& message) {
     return line ? line_hash(line->key) : 0;
 }
 
+// A batch that was made of an excerpt has only that message.
+const gossip::Delivery& delivery_in(const gossip::OpenedBatch& batch, std::uint32_t index) {
+    return batch.messages[index - batch.messages.front().id.index];
+}
+
 JobMessage message_in(const std::shared_ptr<const gossip::OpenedBatch>& batch,
                       std::uint32_t index) {
-    const gossip::Delivery& one = batch->messages[index];
+    const gossip::Delivery& one = delivery_in(*batch, index);
     return {.topic = std::string(one.topic),
             .created_ms = one.created.ms,
             .is_addressed = !batch->letter.to.empty(),
@@ -44,9 +49,15 @@ std::uint64_t JobWindow::next_number(WallTime now) {
 
 void JobWindow::read_again() {
     group_.jobs().drop_messages();
-    kept_.clear();
+    while (!kept_.empty()) release_oldest_kept();
     readers_.clear();
     fetch_.reset();
+}
+
+void JobWindow::release_oldest_kept() {
+    const auto is_done = [&](const auto& message) { return group_.jobs().is_finished(message.id); };
+    if (!std::ranges::all_of(kept_.front()->messages, is_done)) digests_.add(*kept_.front());
+    kept_.pop_front();
 }
 
 void JobWindow::follow_imports(const JobImports& imports) {
@@ -67,7 +78,7 @@ bool JobWindow::wants_more(const JobTable::Queue& queue, Instant now) const {
     const Workers::Demand demand = group_.workers().demand(queue.key, now);
     const std::size_t needed = demand.jobs + demand.overdue;
     if (queue.memory.has_room(0, MemoryNeed::spare))
-        return queue.ready.size() < needed + (*bytes_ < kBytesMax ? kReadyMin : 0);
+        return queue.ready.size() < needed + (bytes_->batches < kBytesMax ? kReadyMin : 0);
     const bool awaits_worker = std::ranges::any_of(group_.jobs().granted, [&](const JobId& id) {
         const Job* const job = group_.jobs().find(id);
         return job != nullptr && queue.accepts(job->message);
@@ -106,7 +117,8 @@ void JobWindow::serve(const std::optional<crypto::NodeId>& source, Now now, Alar
             reader.asked_at = now.monotonic;
             send_(*source, JobRead{reader.number, reader.after, queue.patterns, takes_outlines});
         }
-        if (!kept_.empty() && !queue.memory.has_room(0, MemoryNeed::spare)) kept_.clear();
+        while (!kept_.empty() && !queue.memory.has_room(0, MemoryNeed::spare))
+            release_oldest_kept();
         if (reader.asked_at)
             alarm.set(*reader.asked_at + kPatience);
         else if (!queue.memory.has_room(0, MemoryNeed::spare))
@@ -119,22 +131,29 @@ void JobWindow::fetch_granted(const crypto::NodeId& source, Now now, Alarm& alar
         std::set<crypto::Uid> batches;
         std::vector<JobId> jobs;
         const JobTable::Queue* payer = nullptr;
+        bool wants_excerpts = false;
         std::vector<JobId> wanted = group_.jobs().granted;
-        if (*bytes_ < kBytesMax) wanted.insert(wanted.end(), ahead_.begin(), ahead_.end());
+        if (bytes_->batches < kBytesMax) wanted.insert(wanted.end(), ahead_.begin(), ahead_.end());
         ahead_.clear();
         for (const JobId& id : wanted) {
             const Job* const job = group_.jobs().find(id);
             if (job == nullptr || !job->message.is_outline) continue;
             if (payer == nullptr) payer = find_payer(*job, now.monotonic);
-            if (payer != nullptr && jobs.size() < JobServer::kFetchedMax &&
-                payer->accepts(job->message) && batches.insert(id.uid).second)
+            if (payer == nullptr || jobs.size() == JobServer::kFetchedMax ||
+                !payer->accepts(job->message))
+                continue;
+            if (jobs.empty()) wants_excerpts = digests_.contains(id.uid);
+            if (wants_excerpts == digests_.contains(id.uid) &&
+                (wants_excerpts || batches.insert(id.uid).second))
                 jobs.push_back(id);
         }
         if (jobs.empty()) return;
-        fetch_ = Fetch{next_number(now.wall), std::move(jobs), payer->memory};
+        fetch_ = Fetch{next_number(now.wall), std::move(jobs), payer->memory, wants_excerpts};
     }
     if (now.monotonic >= fetch_->ask_at) {
-        send_(source, JobRead{.reader = fetch_->number, .fetch = fetch_->jobs});
+        JobRead read{.reader = fetch_->number, .fetch = fetch_->jobs};
+        if (fetch_->wants_excerpts) read.wants_excerpts = true;
+        send_(source, std::move(read));
         fetch_->ask_at = now.monotonic + fetch_->patience;
         fetch_->patience = std::min(2 * fetch_->patience, kPatience);
     }
@@ -142,16 +161,27 @@ void JobWindow::fetch_granted(const crypto::NodeId& source, Now now, Alarm& alar
 }
 
 // The page has the first few batches in the order asked, without bytes if the holder lacks one. Its
-// jobs then go back, which costs them no attempt.
+// jobs then go back, which costs them no attempt. A holder of 0.6.0 sends batches in the place of
+// excerpts.
 void JobWindow::handle_fetched(const Fetch& fetch, JobPage page, Now now) {
     const std::vector<JobId>& asked = fetch.jobs;
     JobTable& jobs = group_.jobs();
     for (std::size_t i = 0; i < std::min(asked.size(), page.batches.size()); ++i) {
+        if (fetch.wants_excerpts && !digests_.contains(asked[i].uid)) continue;  // it asks again
+        if (auto single =
+                fetch.wants_excerpts ? digests_.open(asked[i], page.batches[i].bytes) : nullptr) {
+            if (const Job* const job = jobs.find(asked[i]);
+                job != nullptr && job->message.is_outline)
+                jobs.add(asked[i],
+                         message_in(charge(std::move(single), fetch.memory), asked[i].index),
+                         kNever, now);
+            continue;
+        }
         const auto fetched =
             open(std::move(page.batches[i].bytes), false, fetch.memory, now.monotonic);
         if (jobs.is_keyed && fetched != nullptr && fetched->messages.size() > 1)
             kept_.push_back(fetched);
-        while (kept_.size() > kKeptMin && *bytes_ > kKeptBytesMax) kept_.pop_front();
+        while (kept_.size() > kKeptMin && bytes_->batches > kKeptBytesMax) release_oldest_kept();
         for (auto entry = jobs.open().lower_bound({asked[i].uid, 0});
              entry != jobs.open().end() && entry->first.uid == asked[i].uid; ++entry) {
             const JobId& id = entry->first;
@@ -192,7 +222,8 @@ void JobWindow::handle_page(const crypto::NodeId& sender, JobPage page, Now now)
         reader.rewind_pause = kRewindPauseMin;
     }
     if (!page.batches.empty() || !page.outlines.empty()) return;
-    kept_.clear();
+    while (!kept_.empty()) release_oldest_kept();
+    if (group_.jobs().open().empty()) digests_.clear();
     if (now.monotonic >= reader.found_at + reader.rewind_pause)
         reader = {.rewind_pause = std::min(2 * reader.rewind_pause, kRewindPauseMax)};
 }
@@ -214,19 +245,24 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::open(Bytes bytes, bool is_
     }
     auto& known = opened_[opened->messages.front().id.uid];
     if (auto shared = known.lock()) return shared;
-    const std::size_t size = opened->bytes.size() + opened->text.size() +
-                             opened->messages.size() * sizeof(gossip::Delivery);
-    *bytes_ += size;
-    const auto charge = std::make_shared<MemoryCharge>(
-        memory, size + opened->messages.size() * JobBudget::kJobBytes);
-    std::shared_ptr<const gossip::OpenedBatch> shared(
-        opened.release(), [total = bytes_, size, charge](const gossip::OpenedBatch* last) {
-            *total -= size;
-            charge->set(0);  // a weak pointer may keep this deleter for long
-            delete last;
-        });
+    auto shared = charge(std::move(opened), memory);
     known = shared;
     return shared;
+}
+
+// The batch counts against the windows and against that account for as long as it lives.
+std::shared_ptr<const gossip::OpenedBatch> JobWindow::charge(
+    std::unique_ptr<const gossip::OpenedBatch> opened, const MemoryAccount& memory) {
+    const std::size_t size = opened->bytes.size() + opened->text.size() +
+                             opened->messages.size() * sizeof(gossip::Delivery);
+    bytes_->batches += size;
+    const auto charged = std::make_shared<MemoryCharge>(
+        memory, size + opened->messages.size() * JobBudget::kJobBytes);
+    return {opened.release(), [total = bytes_, size, charged](const gossip::OpenedBatch* last) {
+                total->batches -= size;
+                charged->set(0);  // a weak pointer may keep this deleter for long
+                delete last;
+            }};
 }
 
 // Returns whether the workers of that queue take any of them.
@@ -293,7 +329,7 @@ std::shared_ptr<const gossip::OpenedBatch> JobWindow::find_opened(const JobId& j
 }
 
 std::optional<const gossip::Delivery*> JobWindow::find(const Job& job) {
-    const gossip::Delivery& message = job.message.batch->messages[job.id.index];
+    const gossip::Delivery& message = delivery_in(*job.message.batch, job.id.index);
     const auto former = gossip::former_network_of(job.message.batch->bytes);
     if (former && std::ranges::none_of(imports_, [&](const auto& one) {
             return one.first == *former && node_.allows(one.second, message.topic);
@@ -398,18 +434,24 @@ bool JobServer::add_outlines(const JobBatch& batch, JobPage& page) const {
 void JobServer::fetch_for(const Name& name, Waiting& waiting) {
     waiting.is_reading = true;
     database_.reserve(kFetchedBytesMax + wire::kBodySizeMax);
-    const auto load = [jobs = waiting.read.fetch](JobStore& store) {
+    const auto load = [jobs = waiting.read.fetch,
+                       wants_excerpts = waiting.read.wants_excerpts == true](JobStore& store) {
+        const std::size_t count =
+            std::min(jobs.size(), wants_excerpts ? kExcerptsMax : kFetchedMax);
         std::vector<JobBatch> batches;
-        for (std::size_t size = 0; batches.size() < jobs.size() && size < kFetchedBytesMax;
-             size += batches.back().bytes.size())
-            batches.push_back({{}, store.bytes_of(jobs[batches.size()]), {}});
+        for (std::size_t size = 0; batches.size() < count && size < kFetchedBytesMax;
+             size += batches.back().bytes.size()) {
+            const JobId& id = jobs[batches.size()];
+            batches.push_back({{}, wants_excerpts ? store.excerpt_of(id) : store.bytes_of(id), {}});
+        }
         return batches;
     };
-    database_.query(load, [this, name](std::optional<std::vector<JobBatch>> batches) {
+    const auto on_loaded = [this, name](std::optional<std::vector<JobBatch>> batches) {
         if (batches)
             send_(name.first, JobPage{.reader = name.second, .batches = std::move(*batches)});
         waiting_.erase(name);
-    });
+    };
+    database_.query(load, on_loaded, 0, QueueDatabase::Confirmed::any_time);
 }
 
 }  // namespace hearsay::host

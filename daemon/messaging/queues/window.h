@@ -4,6 +4,7 @@
 
 #include "daemon/messaging/groups/group.h"
 #include "daemon/messaging/queues/database.h"
+#include "daemon/messaging/queues/job_digests.h"
 #include "daemon/messaging/queues/mail.h"
 #include "daemon/messaging/queues/read_turns.h"
 
@@ -11,6 +12,12 @@ namespace hearsay::host {
 
 // Each former network with the hosts that have imported its jobs into a queue.
 using JobImports = std::multimap<crypto::NetworkId, crypto::NodeId>;
+
+// What all windows of a host hold.
+struct WindowBytes {
+    std::size_t batches = 0;
+    std::size_t digests = 0;
+};
 
 // Keeps the JobTable of a queue filled with the oldest due jobs that this host's workers take. It
 // reads them from one holder, which may be this host. Workers with other patterns have a reader of
@@ -33,14 +40,13 @@ public:
     // A fetch is repeated after this, which doubles up to kPatience for the sake of slow links.
     static constexpr Duration kFetchPatienceMin = std::chrono::seconds(2);
     // Keyed jobs of one batch become due one by one, so fetched batches stay open: this many, and
-    // more while all windows have less than kKeptBytesMax.
+    // more while all windows have less than kKeptBytesMax. Jobs of the others are fetched singly.
     static constexpr std::size_t kKeptMin = 8;
     static constexpr std::size_t kKeptBytesMax = kBytesMax / 4 * 3;
     // Jobs may outrun the value that tells of their import, so they fail only after this.
     static constexpr Duration kImportPatience = std::chrono::seconds(20);
 
-    // `bytes`: of the batches in all windows of this host.
-    JobWindow(NodePort& node, Group& group, std::shared_ptr<std::size_t> bytes, SendToHost send)
+    JobWindow(NodePort& node, Group& group, std::shared_ptr<WindowBytes> bytes, SendToHost send)
         : node_(node), group_(group), bytes_(std::move(bytes)), send_(std::move(send)) {}
 
     // Whether an operator lets this job run although its publisher may no longer publish it.
@@ -67,8 +73,9 @@ private:
 
     struct Fetch {
         std::uint64_t number = 0;
-        std::vector<JobId> jobs;  // one of each batch
+        std::vector<JobId> jobs;  // one of each batch, unless it asks for excerpts
         MemoryAccount memory;
+        bool wants_excerpts = false;
         Instant ask_at{};
         Duration patience = kFetchPatienceMin;
     };
@@ -76,11 +83,14 @@ private:
     std::uint64_t next_number(WallTime now);
     void fetch_granted(const crypto::NodeId& source, Now now, Alarm& alarm);
     void handle_fetched(const Fetch& fetch, JobPage page, Now now);
+    void release_oldest_kept();
     bool wants_more(const JobTable::Queue& queue, Instant now) const;
     bool has_memory(const JobTable::Queue& queue, Instant now) const;
     const JobTable::Queue* find_payer(const Job& job, Instant now) const;
     std::shared_ptr<const gossip::OpenedBatch> open(Bytes bytes, bool is_own,
                                                     const MemoryAccount& memory, Instant now);
+    std::shared_ptr<const gossip::OpenedBatch> charge(
+        std::unique_ptr<const gossip::OpenedBatch> opened, const MemoryAccount& memory);
     bool add_jobs(const JobTable::Queue& queue, JobBatch batch, bool is_own, Now now);
     bool add_outlines(const JobTable::Queue& queue, JobPage& page, Now now);
     bool add_outline(const JobTable::Queue& queue, JobOutline job, Now now);
@@ -90,7 +100,7 @@ private:
 
     NodePort& node_;
     Group& group_;
-    std::shared_ptr<std::size_t> bytes_;
+    std::shared_ptr<WindowBytes> bytes_;
     SendToHost send_;
     std::optional<crypto::NodeId> source_;
     std::map<std::string, Reader> readers_;  // by the key of their workers
@@ -100,6 +110,7 @@ private:
     std::map<crypto::Uid, std::weak_ptr<const gossip::OpenedBatch>> opened_;
     std::size_t sweep_opened_at_ = 0;  // that many entries
     std::deque<std::shared_ptr<const gossip::OpenedBatch>> kept_;
+    JobDigests digests_{bytes_->digests};  // of batches that were kept
     // One job of each batch that has several keyed jobs ready. These are fetched before any grant.
     std::vector<JobId> ahead_;
     JobImports imports_;
@@ -116,6 +127,8 @@ public:
     // One fetch brings so many batches, and none more once it has so many bytes.
     static constexpr std::size_t kFetchedMax = 256;
     static constexpr std::size_t kFetchedBytesMax = std::size_t{1} << 20;
+    // Each excerpt takes reading its whole batch, so a fetch brings no more than so many.
+    static constexpr std::size_t kExcerptsMax = 64;
 
     JobServer(NodePort& node, QueueDatabase& database, SendToHost send)
         : turns(node, database), node_(node), database_(database), send_(std::move(send)) {}
