@@ -666,8 +666,10 @@ void hearsay_client::tell_finished(std::size_t at_least) {
 void hearsay_client::confirm_gaps() {
     const auto is_gap = [](const auto& later) { return later.view.kind == HEARSAY_GAP; };
     if (connection.fd() < 0 || !connection.is_ours() || std::ranges::any_of(ahead, is_gap)) return;
-    if (const auto count = following.take_gap_count())
-        ask_this_daemon(R"("op":"confirm","gaps":)" + std::to_string(*count));
+    const auto count = following.take_gap_count();
+    if (!count) return;
+    keep_connection();
+    ask(R"("op":"confirm","gaps":)" + std::to_string(*count));
 }
 
 hearsay_code hearsay_client::confirm_all() {
