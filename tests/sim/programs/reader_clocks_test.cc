@@ -120,8 +120,9 @@ TEST_CASE("an ordered reader resumes behind a message that its host still holds 
           "[sim][programs][reader_clocks]") {
     constexpr std::size_t kPublisher = OrdersScene::kPublisher;
     constexpr std::size_t kReader = OrdersScene::kReader;
-    const bool host_restarts = GENERATE(false, true);
-    CAPTURE(host_restarts);
+    const auto [host_restarts, resumes_twice] =
+        GENERATE(table<bool, bool>({{false, false}, {true, false}, {false, true}}));
+    CAPTURE(host_restarts, resumes_twice);
     OrdersScene scene(3);
     Network& network = scene.network;
     ReadingProgram& program = scene.read(ReaderHistory::Kind::resuming);
@@ -146,14 +147,26 @@ TEST_CASE("an ordered reader resumes behind a message that its host still holds 
             network.engine(kReader).begin_replay({}, now).position());
 
     scene.hosts.history().readers.front().in_order = true;
+    if (resumes_twice) {
+        // Its last message is then the other publisher's, which stands before those that it has
+        // had.
+        program.is_stopped = false;
+        scene.hosts.wake(kReader);
+        network.run_for(20ms);
+        REQUIRE(OrdersScene::received_by(program) == OrdersScene::Numbers{0, 1, 3});
+        program.is_stopped = true;
+        scene.hosts.wake(kReader);
+        network.run_for(20ms);
+    }
     scene.set_stopped(program, false);
     scene.publish(1);
     network.run_for(10s);
-    CHECK_THAT(OrdersScene::received_by(program),
-               Catch::Matchers::UnorderedEquals(OrdersScene::Numbers{0, 1, 2, 3, 4}));
+    OrdersScene::Numbers unflagged;
+    for (const ReaderHistory::Receipt& receipt : program.reader().receipts)
+        if (!receipt.may_repeat) unflagged.push_back(receipt.message);
+    CHECK_THAT(unflagged, Catch::Matchers::UnorderedEquals(OrdersScene::Numbers{0, 1, 2, 3, 4}));
+    CHECK(program.reader().receipts.size() == (resumes_twice ? 7 : 5));
     CHECK(program.reader().gaps.empty());
-    CHECK(std::ranges::count(program.reader().receipts, true,
-                             &ReaderHistory::Receipt::may_repeat) == 0);
 }
 
 // Routes bring no history that a reader has not asked for.

@@ -282,8 +282,7 @@ bool Deliveries::resume_after_held(Cursor& cursor, const MessageId& id) const {
         position_at(entry->number, std::min(id.index, entry->message_count - 1) + 1);
     cursor.gap_ = {};
     // The reader may have had this one as a repeat, and with it all that has arrived so far.
-    if (entry->reread_to != 0 && !cursor.takes_late_)
-        cursor.doubts_to_ = ordered_.end() + order_.size();
+    if (entry->reread_to != 0 && !cursor.takes_late_) cursor.doubts_to_ = arrived_.end();
     return true;
 }
 
@@ -519,6 +518,8 @@ void Deliveries::pass(Cursor& cursor, const DeliveryLog::Entry& entry) const {
     } else {
         ahead.erase(ahead.begin(), ahead.upper_bound(entry.number));
         cursor.position_ = position_at(entry.number + 1);
+        if (!cursor.takes_late_ && order_.size() == 0 && entry.number + 1 == ordered_.end())
+            cursor.arrived_from_ = {};
     }
 }
 
@@ -606,11 +607,14 @@ ReplayStep Deliveries::hand_over(const Cursor& cursor, const DeliveryLog::Entry&
     step.batch = position_at(entry.number);
     step.follows_open = follows_open(cursor, entry);
     // What was fetched from a route comes late, but is as old.
-    step.may_repeat =
-        entry.number < cursor.doubts_to_ || (cursor.doubts_to_ != 0 && !entry.is_kept &&
-                                             batch_of(entry)->spared_at < cursor.reach.asked_at);
+    step.may_repeat = std::min(entry.number, entry.arrived_number) < cursor.doubts_to_ ||
+                      (cursor.doubts_to_ != 0 && !entry.is_kept &&
+                       batch_of(entry)->spared_at < cursor.reach.asked_at);
     if (step.may_repeat)
         entry.reread_to = std::max({entry.reread_to, cursor.doubts_to_, entry.number});
+    // Batches that this reader has had may stand behind this one, where it may resume next.
+    if (cursor.arrived_from_)
+        entry.reread_to = std::max(entry.reread_to, cursor.arrived_from_.number_ + 1);
     if (!cursor.in_order_) return step;
     if (entry.first_read_at == 0) entry.first_read_at = ordered_.end();
     if (entry.is_kept) return step;
