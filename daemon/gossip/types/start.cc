@@ -63,11 +63,12 @@ Start::Verdict Start::judge(const Delivery& message, bool may_be_old,
     if (lower && lower->covers(message)) return Verdict::history;
     if (!may_be_old) return Verdict::deliver;
     if (is_open()) return waits ? Verdict::undecided : Verdict::deliver;
-    // An epoch never goes back, so a date before it shows a clock that has. But an epoch long after
-    // the start is then itself from a wrong clock.
+    // An epoch never goes back, so a date before it shows a clock that has. But an epoch that is
+    // further ahead than two accepted clocks can differ is itself from a wrong clock.
     const auto skew_ms = static_cast<std::uint64_t>(clock_skew_max / std::chrono::milliseconds(1));
     const std::uint64_t epoch_ms = wire::run_of(message.epoch);
-    const bool is_misdated = message.created.ms < epoch_ms && epoch_ms <= date.ms + skew_ms;
+    const bool is_misdated =
+        message.created.ms < epoch_ms && epoch_ms <= message.created.ms + 2 * skew_ms;
     const bool is_long_before = (is_misdated ? epoch_ms : message.created.ms) + skew_ms < date.ms;
     const bool is_below_upper = !upper || upper->covers(message);
     // The neighbour that told the heads may have been cut off too. A group goes by the date then,
