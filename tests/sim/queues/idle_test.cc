@@ -46,8 +46,7 @@ TEST_CASE("a job makes its hosts visit no idle queue", "[sim][idle]") {
             return count() - before;
         };
         const std::uint64_t idle = count_during(false);
-        // A group may look for a pause twice a second, and the worker's host asks for jobs.
-        CHECK(idle <= 2 * (idle_queues + 2) * 21);
+        CHECK(idle < 20);  // the worker's host asks for jobs every ten seconds
         const std::uint64_t busy = count_during(true);
         CHECK(hosts.jobs.back().confirmed.has_value());
         return busy - idle;
