@@ -140,7 +140,7 @@ TEST_CASE("keys that take turns write at most three times the bytes of jobs with
                 for (const JobId& id : outlined_by(*disk.store))
                     disk.store->apply(confirmation_of(id));
             });
-        CHECK(disk.store->status().counts.done == kKeys * kJobs);
+        CHECK(disk.store->status().counts.done == std::uint64_t{kKeys} * kJobs);
         return std::filesystem::file_size(disk.path + "-wal");
     };
     CHECK(count_bytes(true) <= 3 * count_bytes(false));
