@@ -11,12 +11,13 @@ public:
     // All members are to hear by `due` what has become of these jobs.
     void add(const JobRange& jobs, Instant due);
     std::optional<Instant> due() const { return due_; }
-    // Empties the digest. Open jobs get the state that `table` has now.
+    // Empties the digest. Open jobs get the state that `table` has now. One that has failed for
+    // good comes with its grant, since a member reports only the failure of a job that was held.
     void move_to(JobRanges& ranges, const JobTable& table);
 
 private:
     JobRanges finished_;
-    std::map<JobId, std::uint64_t> open_;  // with their `ends_ms`
+    std::map<JobId, JobRange> open_;  // with their last grant, if that is among the news
     std::optional<Instant> due_;
 };
 

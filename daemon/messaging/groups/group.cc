@@ -60,7 +60,8 @@ void Group::handle_update(ByteView bytes, Now now, WallTime sent) {
     if (std::ranges::count(update->echo_from, view_.self()) > 0 && view_.contains(update->sender))
         next_.answers.push_back({update->sender, update->serial});
     if (std::ranges::count(update->asked, view_.self()) > 0) {
-        is_snapshot_due_ = true;
+        // A sender that is not in the view yet gets a snapshot when it enters.
+        is_snapshot_due_ |= view_.contains(update->sender);
         // The coordinator drops the claims of a member that it has missed.
         if (is_claim_standing_) claim_at_ = {};
     }
@@ -506,8 +507,15 @@ void Group::pass_on(const JobRange& jobs, Now now) {
 }
 
 // In a star every marker is a snapshot, since its recipients have not had all earlier updates.
-// There the spokes of a queue need no finished jobs but those that their markers call open.
+// The hub of a queue sends the finished jobs only to those that may lack some. Such a member would
+// keep them in its window, and claim them once the hub has forgotten them.
 void Group::add_marker(Now now) {
+    if (is_snapshot_due_ && view_.is_hub() && jobs_.is_durable()) {
+        const std::vector<crypto::NodeId> to = view_.take_snapshot_recipients();
+        GroupUpdate update;
+        jobs_.finished().append_to(update.jobs, true, now.wall);
+        if (!update.jobs.empty()) queue_update(to, std::move(update), now);
+    }
     // It goes first, since a snapshot does not say which finished jobs have failed.
     if (view_.is_hub()) digest_.move_to(jobs_.untold, jobs_);
     if (is_snapshot_due_ || view_.is_star()) {
@@ -527,13 +535,6 @@ void Group::add_marker(Now now) {
 
 void Group::tell(Now now) {
     const bool has_news = !jobs_.untold.empty();
-    // A holder that has been away needs all finished jobs, which the hub's marker lacks.
-    if (view_.is_hub() && jobs_.is_durable() && std::exchange(is_snapshot_due_, false)) {
-        GroupUpdate update;
-        jobs_.finished().append_to(update.jobs, true, now.wall);
-        if (!update.jobs.empty()) queue_update(view_.other_holders(), std::move(update), now);
-        is_marker_due_ = true;
-    }
     if ((is_marker_due_ || is_snapshot_due_) && (!view_.is_hub() || view_.is_agreed()))
         add_marker(now);
     next_.asked = view_.take_asked();

@@ -360,6 +360,8 @@ void JobTable::end_parking(Job& job, Now now) {
 
 void JobTable::give_up(Job& job, bool is_provisional, Now now) {
     if (!is_durable_ && !is_provisional) return decide(job, {.status = JobStatus::failed}, now);
+    // In a star this news can overtake the grant, without which a holder would not report it.
+    if (job.state.status == JobStatus::held) append_jobs(untold, job.range());
     decide(job,
            {.attempts = job.state.attempts,
             .is_repeat = true,

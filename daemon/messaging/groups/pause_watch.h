@@ -23,6 +23,8 @@ public:
         is_needed_ |= group.view().lists_others();
         group.note_pause(resumed_at_);
     }
+    // Whether a pause has ended with this turn.
+    bool has_just_resumed() const { return resumed_at_.monotonic == turn_at_; }
     std::optional<Instant> next_deadline() const {
         return is_needed_ ? std::optional(turn_at_ + kTick) : std::nullopt;
     }

@@ -54,6 +54,7 @@ void GroupView::note_update(const GroupUpdate& update, Instant now) {
     peer.heard_at = now;
     if (std::exchange(peer.is_excluded, false)) changes_at_ = now;
     peer.has_said_farewell |= update.is_farewell;
+    peer.needs_snapshot |= std::ranges::count(update.asked, self_) > 0;
     peer.answers_echoes = update.answers_echoes;
     if (peer.serials.all().empty() || update.serial > peer.serials.all().back().last)
         peer.has_only_suspects = update.has_only_suspects;
@@ -125,6 +126,7 @@ std::optional<Instant> GroupView::next_deadline() const {
 
 GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
     Change change{.has_changed = true};
+    const bool was_spoke = is_spoke();
     const std::vector<GroupMember> before = std::exchange(members_, std::move(members));
     id_ = id_of_view(members_);
     is_star_ =
@@ -164,8 +166,21 @@ GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
         if (stayed.contains(member.id)) continue;
         note_new_host(member, member.id == coordinator() && has_been_in_view(member.id));
         // One that was only paused or cut off may not have noticed that it was missed.
-        if (std::exchange(peers_.at(member.id).has_been_in_view, true)) asked_.insert(member.id);
+        Peer& peer = peers_.at(member.id);
+        if (!std::exchange(peer.has_been_in_view, true)) continue;
+        asked_.insert(member.id);
+        peer.needs_snapshot = true;
     }
+    // A view can come again, as when a hub fails twice. The markers that are here from its last
+    // time would pass for new ones, since those in between went only to the hub.
+    if (was_spoke && coordinator() == self_)
+        for (const GroupMember& member : members_)
+            if (member.id != before.front().id &&
+                std::exchange(peers_.at(member.id).marker, std::nullopt))
+                asked_.insert(member.id);
+    // A new member reads jobs at once, and gets digests only from when the hub has seen its value.
+    if (is_spoke() && std::ranges::count(agreed_members_, self_, &GroupMember::id) == 0)
+        asked_.insert(coordinator());
     return change;
 }
 
@@ -296,6 +311,15 @@ std::vector<MemberId> GroupView::take_asked() {
     for (const MemberId member : std::exchange(asked_, {}))
         if (awaits(member)) asked.push_back(member);
     return asked;
+}
+
+std::vector<crypto::NodeId> GroupView::take_snapshot_recipients() {
+    std::vector<crypto::NodeId> hosts;
+    for (const GroupMember& member : members_)
+        if (member.id != self_ &&
+            (std::exchange(peers_.at(member.id).needs_snapshot, false) || is_holder(member)))
+            hosts.push_back(member.host);
+    return hosts;
 }
 
 }  // namespace hearsay::host

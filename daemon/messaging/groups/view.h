@@ -51,7 +51,7 @@ public:
         // Jobs may have ended without this host hearing of it. In a star only the hub and the
         // holders would have told it.
         bool may_have_missed = false;
-        bool has_failure = false;    // a host may have started jobs that this one does not know of
+        bool has_failure = false;  // a host may have started jobs that this one does not know of
         std::vector<crypto::NodeId> failed{};  // they have gone without a farewell
     };
 
@@ -108,6 +108,9 @@ public:
                            const std::function<std::uint64_t(MemberId)>& held_by) const;
     // Those whose snapshot this host needs, although they may not know that.
     std::vector<MemberId> take_asked();
+    // The hosts to which the hub of a queue sends its finished jobs: the holders, and the members
+    // that may have missed a digest since the last call.
+    std::vector<crypto::NodeId> take_snapshot_recipients();
 
 private:
     struct Peer {
@@ -117,6 +120,7 @@ private:
         bool is_in_view = false;
         bool has_been_in_view = false;
         bool has_said_farewell = false;
+        bool needs_snapshot = false;  // it has asked for one, or has been out of the view
         bool answers_echoes = false;
         bool has_only_suspects = false;
         Instant lingers_until = Instant::min();

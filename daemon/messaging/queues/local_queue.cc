@@ -82,6 +82,7 @@ std::optional<Instant> LocalQueue::follow(const Rosters& rosters, Others others)
     }
 
     report_.count_done();
+    report_.set_host_count(flooded_jobs_.publishers.size() + 1);
 
     const bool was_handing_over = is_handing_over();
     const auto handover_ends =

@@ -19,6 +19,14 @@ void shorten(api::HolderState& state) {
         state.problem = "see its log";
 }
 
+// Returns the state as text, without the figures that change with each job that passes through.
+std::string text_without_flow(api::HolderState state) {
+    state.counts.waiting = state.counts.bytes = state.counts.done = state.running = 0;
+    state.open_bytes.reset();
+    std::erase_if(state.lags, [](const auto& lag) { return lag.second == 0; });
+    return api::to_json(state);
+}
+
 }  // namespace
 
 void QueueReport::count_done() {
@@ -84,8 +92,24 @@ std::optional<api::HolderState> QueueReport::state_of(
     return holder->is_self ? own_state(count_running()) : holder->state;
 }
 
+void QueueReport::set_host_count(std::size_t count) {
+    flow_pause_ = std::min(kFlowPausePerHost * static_cast<Duration::rep>(count), kFlowPauseMax);
+}
+
+// Returns whether jobs have only passed through since the last value, and still do. So the other
+// hosts hear as soon as ever of a backlog, a failure or a fault, and of the end of the work.
+bool QueueReport::can_wait(const api::HolderState& state, Instant now) {
+    constexpr std::uint64_t kFewJobs = 8;
+    const auto [fewer, more] = std::minmax(state.counts.waiting, told_.counts.waiting);
+    return std::exchange(seen_done_, state.counts.done) < state.counts.done &&
+           state_value_.is_set() && now < state_value_.free_at() - kStatePause + flow_pause_ &&
+           state.counts.oldest_ms == 0 && more <= 2 * fewer + kFewJobs &&
+           text_without_flow(state) == text_without_flow(told_);
+}
+
 void QueueReport::tell_state(Instant now, Alarm& alarm) {
-    if (now < state_value_.free_at()) return alarm.set(state_value_.free_at());
+    if (const Instant due = std::max(state_value_.free_at(), put_off_until_); now < due)
+        return alarm.set(due);
     if (!node_.allows(node_.identity().id, name_.key())) return;
     // That walks through the table, so it is not for every turn.
     if (const Instant due = running_counted_at_ + kStatePause / 8; now < due) {
@@ -95,6 +119,16 @@ void QueueReport::tell_state(Instant now, Alarm& alarm) {
         running_counted_at_ = now;
     }
     api::HolderState state = own_state(running_);
+    // In a value that stands for long, a job that has just come would seem to grow old.
+    if (flow_pause_ > kStatePause && state.counts.oldest_ms != 0) {
+        const WallTime old_at{state.counts.oldest_ms + whole_ms(kStatePause)};
+        if (now_().wall < old_at) {
+            state.counts.oldest_ms = 0;
+            alarm.set(now + kStatePause / 2);
+        }
+    }
+    if (can_wait(state, now)) return alarm.set(put_off_until_ = now + kStatePause / 2);
+    told_ = state;
     std::string text = api::to_json(state);
     for (; state_value_.key().size() + text.size() > gossip::Value::kSizeMax;
          text = api::to_json(state))

@@ -13,6 +13,10 @@ class QueueReport {
 public:
     // Between two values with a holder's counts, which every host of the network receives.
     static constexpr Duration kStatePause = std::chrono::seconds(2);
+    // While jobs only pass through, the pause is this for each host of the network. So the bytes
+    // of these values do not grow with the network, until the pause has reached its maximum.
+    static constexpr Duration kFlowPausePerHost = kStatePause / 8;
+    static constexpr Duration kFlowPauseMax = std::chrono::seconds(30);
 
     // What only the LocalQueue knows.
     struct Condition {
@@ -40,6 +44,8 @@ public:
 
     // To be called after the holders have been read again.
     void count_done();
+    // To be called with the number of living hosts.
+    void set_host_count(std::size_t count);
     // Sets the value with this holder's state, at most once in each kStatePause.
     void tell_state(Instant now, Alarm& alarm);
     OwnValue& state_value() { return state_value_; }
@@ -58,6 +64,7 @@ private:
 
     Running count_running() const;
     api::HolderState own_state(const Running& running) const;
+    bool can_wait(const api::HolderState& state, Instant now);
     std::uint64_t count_only_here() const;
     api::QueueHolder describe(const Holders::Holder& holder) const;
     void list_holders(api::Queue& listed, const Rosters& rosters) const;
@@ -74,6 +81,10 @@ private:
     std::function<Condition()> condition_;
 
     OwnValue state_value_;
+    api::HolderState told_;  // in that value
+    Duration flow_pause_{};
+    Instant put_off_until_ = Instant::min();
+    std::uint64_t seen_done_ = 0;  // when the state was last told or put off
     DoneCount done_;
     // These four take a query, so they are up to kStatePause old.
     api::Entries<std::uint64_t> causes_;

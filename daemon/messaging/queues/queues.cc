@@ -410,7 +410,8 @@ void DurableQueues::handle_event(const gossip::Event& event) {
     } else {
         if (const auto found = entries_.find(name); found != entries_.end())
             tell_member(found->second);
-        note_change(name, refreshed_at_ + refresh_pause_);
+        // Publishers and workers would be refused while a new queue waits to be read.
+        note_change(name, exists(name) ? refreshed_at_ + refresh_pause_ : Instant{});
     }
 }
 
@@ -472,7 +473,9 @@ void DurableQueues::serve() {
     const bool has_clock_stepped = std::abs(gossip::clock_step_ms(std::exchange(served_at_, time),
                                                                   time)) > gossip::kClockErrorMs;
     const bool is_draining = services_.dispatch.is_draining;
-    if (std::exchange(was_draining_, is_draining) != is_draining || has_clock_stepped) wake_all();
+    if (std::exchange(was_draining_, is_draining) != is_draining || has_clock_stepped ||
+        services_.dispatch.pauses.has_just_resumed())
+        wake_all();
     for (const std::string& name : std::exchange(starved_, {})) services_.to_serve.wake(name);
     if (!accepted_.empty())
         accepted_.store([this](const auto& batch) { return find_takers(batch); }, time.monotonic);

@@ -112,6 +112,12 @@ std::vector<std::size_t> QueueHosts::holders(std::size_t seen_by) {
     return found;
 }
 
+std::size_t QueueHosts::coordinator_of(const std::vector<std::size_t>& hosts) {
+    return std::ranges::min(hosts, {}, [&](std::size_t host) {
+        return gossip::first_bytes_of(network_.node(host).id);
+    });
+}
+
 std::optional<host::CommandResult> QueueHosts::command(std::size_t host, host::JobCommand command) {
     const auto answer = std::make_shared<std::optional<std::optional<host::CommandResult>>>();
     if (queues(host).ask(kQueue, std::move(command),

@@ -76,6 +76,8 @@ public:
     // The jobs in a host's database.
     api::QueueCounts stored(std::size_t host);
     std::vector<std::size_t> holders(std::size_t seen_by);
+    // Which of these hosts coordinates, if each of them has a worker.
+    std::size_t coordinator_of(const std::vector<std::size_t>& hosts);
 
     // Returns the code of a refusal, or nothing.
     std::string publish(std::size_t host, Job job);

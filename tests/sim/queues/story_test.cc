@@ -25,7 +25,8 @@ public:
           extra_(extra),
           random_(plan_random("queues", seed)),
           // Consecutive seeds begin with different episodes, so that a few of them have all.
-          episodes_{episode(seed), episode(random_.next())},
+          // The first two stories of a star begin with a crash and a partition.
+          episodes_{episode(extra > 0 ? seed + 2 : seed), episode(random_.next())},
           hosts_(options()) {}
 
     static constexpr std::size_t kEpisodeCount = 21;
@@ -102,7 +103,9 @@ private:
         if (is_verbose()) std::cout << network_.elapsed() / 1ms << " ms: " << what << '\n';
     }
     std::size_t pick(const std::string& fate) {
-        const std::size_t host = any_host();
+        // Among many hosts, chance alone would seldom strike the hub.
+        const std::size_t host =
+            extra_ > 0 && one_in(2) ? hosts_.coordinator_of(network_.running()) : any_host();
         trace("host " + std::to_string(host) + " " + fate);
         return host;
     }
@@ -474,14 +477,14 @@ private:
 };
 
 // Returns the exemptions that the stories have used.
-ExemptionCounts tell_queue_stories(std::uint64_t count, std::size_t extra, const char* replay) {
+ExemptionCounts tell_queue_stories(std::uint64_t count, std::size_t extra) {
     ExemptionCounts exemptions;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         QueueStory story(seed, extra);
         story.tell();
         for (const auto& [rule, what] : story.breaches)
             FAIL_CHECK(rule << ": " << what << "; replay with HEARSAY_SIM_SEED=" << seed
-                            << " HEARSAY_SIM_SEEDS=1 ./dev test " << replay);
+                            << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
         exemptions += story.exemptions;
     }
     return exemptions;
@@ -490,14 +493,14 @@ ExemptionCounts tell_queue_stories(std::uint64_t count, std::size_t extra, const
 TEST_CASE("an accepted job stays until it is done, whatever befalls its hosts", "[sim][story]") {
     const std::uint64_t count =
         number_from_environment("HEARSAY_SIM_SEEDS", QueueStory::kEpisodeCount);
-    check_shares(tell_queue_stories(count, 0, "sim_queues"), count >= QueueStory::kEpisodeCount);
+    check_shares(tell_queue_stories(count, 0), count >= QueueStory::kEpisodeCount);
 }
 
 // Each of these stories takes several times as long.
-TEST_CASE("an accepted job stays until it is done, also in a star", "[.][sim][story][star]") {
-    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 1);
+TEST_CASE("an accepted job stays until it is done, also in a star", "[sim][story][star]") {
+    const std::uint64_t count = number_from_environment("HEARSAY_SIM_SEEDS", 2);
     tell_queue_stories(std::min<std::uint64_t>(count, 2 * QueueStory::kEpisodeCount),
-                       host::GroupView::kMeshMax - 1, "sim_queues_long");
+                       host::GroupView::kMeshMax - 1);
 }
 
 }  // namespace
