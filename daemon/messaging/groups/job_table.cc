@@ -221,6 +221,9 @@ void JobTable::merge(const JobRange& jobs, Now now) {
         set_line(*job, jobs.line);
         if (jobs.state > job->state) set_state(*job, jobs.state, now);
         if (jobs.state == job->state) job->changed_at = now.monotonic;
+        // In a star a failure can overtake the grant of its attempt.
+        if (jobs.state.status == JobStatus::held && jobs.state.version + 1 == job->state.version)
+            report_if_failed(*job);
         if (self_ == 0 || job->state.taken_from != self_) continue;
         if (job->is_leased)
             take_back(*job, now);
@@ -360,8 +363,6 @@ void JobTable::end_parking(Job& job, Now now) {
 
 void JobTable::give_up(Job& job, bool is_provisional, Now now) {
     if (!is_durable_ && !is_provisional) return decide(job, {.status = JobStatus::failed}, now);
-    // In a star this news can overtake the grant, without which a holder would not report it.
-    if (job.state.status == JobStatus::held) append_jobs(untold, job.range());
     decide(job,
            {.attempts = job.state.attempts,
             .is_repeat = true,
@@ -406,10 +407,8 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
     }
     if (!job.parked_until && !job.is_leased && !is_taken_back) job.lease.reset();
     if (was_held && state.is_due_at_once()) ++returns_;
-    if (was_held && state.is_set_aside()) {
-        failed.push_back({job.id, job.message.topic});
-        ++counts_.failed;
-    }
+    job.is_failure_reported = false;
+    if (was_held) report_if_failed(job);
     if (is_durable_ && state.status == JobStatus::waiting) {
         append_jobs(unsaved, job.range());
         if (state.due_ms != 0) job.order = ++last_order_;
@@ -420,6 +419,13 @@ void JobTable::set_state(Job& job, const JobState& state, Now now) {
     ++held_[state.holder];
     if (state.is_repeat) ++counts_.repeats;
     if (state.holder == self_) granted.push_back(job.id);
+}
+
+// A failure is news only to a host that has heard of the attempt.
+void JobTable::report_if_failed(Job& job) {
+    if (!job.state.is_set_aside() || std::exchange(job.is_failure_reported, true)) return;
+    failed.push_back({job.id, job.message.topic});
+    ++counts_.failed;
 }
 
 void JobTable::finish(const JobRange& jobs, bool is_own, Now now) {

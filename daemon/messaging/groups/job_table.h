@@ -56,6 +56,7 @@ struct Job {
     std::shared_ptr<const JobLease> lease{};  // null: it does not run, or its host has not said how
     std::optional<Instant> parked_until{};
     std::optional<Instant> due_by{};  // in a group: its delay ends then, whatever the clocks say
+    bool is_failure_reported = false;
 
     bool is_running() const { return state.status == JobStatus::held || parked_until || is_leased; }
     JobRange range() const { return {id, 1, ends_ms, state, line}; }
@@ -282,6 +283,7 @@ private:
     void limit_delay(Job& job, WallTime began, Now now);
     void clear_due_by(Job& job);
     void end_parking(Job& job, Now now);
+    void report_if_failed(Job& job);
     void finish(const JobRange& jobs, bool is_own, Now now);
     void enqueue(Job& job, Now now);
     void dequeue(const Job& job);
