@@ -49,6 +49,10 @@ void Overtime::release_unneeded(Now now) {
 
 bool Overtime::outlives_end(const Job& job, Now now) const {
     const JobMessage& message = job.message;
+    // After a restart, a job that expired before its batch was read would come back as a new one.
+    if (const auto batch = held_.find(job.id.uid);
+        batch != held_.end() && cursor_.lacks(batch->second->arrived))
+        return true;
     if (!message.has_default_lifetime || job.state.is_set_aside() ||
         !node_.has_batch(message.place))
         return false;

@@ -1,6 +1,7 @@
 // The table and the updates of a queue group. Whole groups are tested in tests/sim/programs.
 #include "daemon/messaging/groups/group.h"
 
+#include "daemon/messaging/groups/overtime.h"
 #include "tests/catch.h"
 #include "tests/unit/daemon/api/real_store.h"
 
@@ -21,6 +22,27 @@ TEST_CASE("a table that is full of jobs without a message reports them to make r
              now.wall.ms + 1000, now);
     CHECK(jobs.find(readable) != nullptr);
     CHECK(jobs.expired.size() == JobTable::kOpenMax);
+}
+
+// It would be reported as expired, and then run as a new job, without the flag `repeat`.
+TEST_CASE("a restored job does not expire while its batch waits to be read", "[groups]") {
+    const Now now{Instant(1h), {1'800'000'000'000}};
+    FakeTarget node;
+    const RealStore store(node);
+    JobBudget budget;
+    JobTable jobs(budget);
+    const gossip::Cursor cursor = node.begin_replay({});
+    Overtime overtime(node, jobs, cursor);
+    const JobId id{{{1}}, 0};
+    jobs.add(id, {.topic = "jobs"}, now.wall.ms - 10'000, now);
+    const bool has_batch = GENERATE(false, true);
+    const auto batch = std::make_shared<gossip::LeavingBatch>();
+    batch->uid = id.uid;
+    batch->is_expired = true;
+    batch->arrived = cursor.position();
+    if (has_batch) overtime.offer(batch, now.monotonic);
+    jobs.handle_timeout(now);
+    CHECK(jobs.expired.empty() == has_batch);
 }
 
 TEST_CASE("a host resumes a job that was taken from it, if a worker still has it", "[groups]") {
