@@ -24,6 +24,19 @@ LinkMask Tree::lazy(const crypto::NodeId& publisher, Instant now) {
         branch.lazy &= ~mask_of(lapse.first);
         return true;
     });
+    // Only eager links hold a publisher back. All neighbours may have pruned it, if they had its
+    // last batches from a member of a route first.
+    if (publisher == core_.self_id) {
+        const LinkMask unused = branch.lazy | core_.sites.closed_to(publisher);
+        bool has_eager = false;
+        links_.for_each([&](const Link& link) {
+            has_eager |= (unused & link.mask()) == 0 && !link.is_slow() && !link.is_leaf();
+        });
+        if (!has_eager) {
+            branch.lazy = 0;
+            branch.lapses.clear();
+        }
+    }
     return branch.lazy & ~core_.sites.trunks;  // it may have been pruned before it became one
 }
 
@@ -82,8 +95,7 @@ bool Tree::note_direct(Link& from, Branch& branch, const crypto::NodeId& publish
     return true;
 }
 
-void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earlier,
-                      Instant now) {
+void Tree::note_batch(Link& from, const wire::BatchHeader& header, LinkMask earlier, Instant now) {
     const crypto::NodeId& publisher = header.publisher;
     if (is_off() || Offers::is_staged(header)) return;
     Branch& branch = branch_of(publisher);
@@ -133,8 +145,7 @@ void Tree::graft(Link& link, Branch& branch, const crypto::NodeId& publisher) {
     link.queue_control(wire::Graft{publisher});
 }
 
-void Tree::note_repaired(Link& from, Branch& branch, const crypto::NodeId& publisher,
-                         Instant now) {
+void Tree::note_repaired(Link& from, Branch& branch, const crypto::NodeId& publisher, Instant now) {
     if (branch.repaired == 0 || now - branch.repaired_since > kGraftWithin) {
         branch.repaired = 0;
         branch.repaired_since = now;
@@ -161,8 +172,8 @@ void Tree::handle_prune(const Link& from, const crypto::NodeId& publisher, Insta
     Branch& branch = branch_of(publisher);
     make_eager(branch, from.slot());
     branch.lazy |= from.mask();
-    branch.lapses.emplace_back(
-        from.slot(), now + core_.random.between(kPruneTime * 3 / 4, kPruneTime * 5 / 4));
+    branch.lapses.emplace_back(from.slot(),
+                               now + core_.random.between(kPruneTime * 3 / 4, kPruneTime * 5 / 4));
 }
 
 void Tree::handle_graft(const Link& from, const crypto::NodeId& publisher) {
