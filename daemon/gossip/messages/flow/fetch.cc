@@ -47,8 +47,8 @@ bool Fetch::has_room(const crypto::NodeId& charged, Instant now, StoredBatch*& s
 void Fetch::begin(const StoredBatch& batch, const crypto::NodeId& charged, LinkMask sources,
                   Instant now) {
     INSIST(batch.is_large() && find(batch) == nullptr && fetches_.size() < kFetchesMax);
-    fetches_.push_back({batch.ref(0), charged,
-                        std::vector<std::uint8_t>(batch.chunks.size()), 0, {}, now});
+    fetches_.push_back(
+        {batch.ref(0), charged, std::vector<std::uint8_t>(batch.chunks.size()), 0, {}, now});
     for (LinkMask rest = sources; rest != 0; rest &= rest - 1)
         if (const Link* link = links_.at(static_cast<std::size_t>(std::countr_zero(rest))))
             add_source(batch, *link, true);
@@ -66,6 +66,15 @@ void Fetch::note_chunk(const StoredBatch& batch, std::uint16_t index, const Link
     Fetching* fetching = find(batch);
     if (fetching == nullptr) return;
     if (batch.is_whole()) {
+        // Sources answer in turn, so the wants of a message that this one has overtaken were lost.
+        for (Fetching& older : std::span(fetches_.data(), fetching)) {
+            if (older.charged != fetching->charged || older.progress_at >= batch.stored_at)
+                continue;
+            for (Source& source : older.sources) {
+                const Link* const link = links_.at(source.slot);
+                if (link != nullptr && link->backlog_until <= now) free_chunks(older, source);
+            }
+        }
         fetches_.erase(fetches_.begin() + (fetching - fetches_.data()));
         return;
     }
