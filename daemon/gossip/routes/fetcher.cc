@@ -260,11 +260,7 @@ void RouteFetcher::widen(const StreamKey& key, Search& search, bool takes_back_e
     search.round.reset();
     search.stock.reset();
     make_due(key, search);
-    // That reader has come before the statements of the routes that it reads.
-    if (has_early_ordered_reader_ && progress_.was_joining(now)) {
-        hold_order(key, search);
-        deliveries_.look_back(now);
-    }
+    hold_order_for_early_reader(key, search, now);
     reopen(key, search.first, takes_back_excuses, now);
 }
 
@@ -294,6 +290,7 @@ void RouteFetcher::follow_hosts(const StreamKey& key, Search& search, const Rout
     search.searched_to = search.asked_all_to = 0;
     search.offerers.clear();
     make_due(key, search);
+    hold_order_for_early_reader(key, search, now);
 }
 
 void RouteFetcher::pass_over_old(const StreamKey& key, Search& search, Instant now) {
@@ -553,6 +550,14 @@ void RouteFetcher::report_lost_past(const StreamKey& key, const Search& search, 
 
 void RouteFetcher::hold_order(const StreamKey& key, Search& search) {
     if (!std::exchange(search.holds_order, true)) deliveries_.order().pause(key.publisher);
+}
+
+// That reader has come before the statements of the routes that it reads, and those may come before
+// the records of their members. Then the first round finds nobody to ask, and ends at once.
+void RouteFetcher::hold_order_for_early_reader(const StreamKey& key, Search& search, Instant now) {
+    if (!has_early_ordered_reader_ || !progress_.was_joining(now)) return;
+    hold_order(key, search);
+    deliveries_.look_back(now);
 }
 
 void RouteFetcher::release_order(const StreamKey& key, Search& search) {

@@ -89,8 +89,8 @@ private:
     };
     struct Search {
         Demand demand{};
-        std::uint64_t first = 0;  // RouteStatement::first
-        Duration lifetime{};      // likewise
+        std::uint64_t first = 0;            // RouteStatement::first
+        Duration lifetime{};                // likewise
         std::vector<std::string> topics{};  // likewise
         std::uint64_t members_digest = 0;
         // After a clean stop, no higher number is older than the readers from before that stop.
@@ -116,7 +116,7 @@ private:
         Instant asked_at{};
         RangeSet copies{};  // that rounds leave out until it is their turn
         bool is_turn_of_copies = false;
-        std::uint64_t wanted_count = 0;  // of Refetch, when the round began
+        std::uint64_t wanted_count = 0;          // of Refetch, when the round began
         Instant looks_back_to = Instant::max();  // the earliest that those who look back ask for
 
         // What is older is not wanted, or had expired before it was asked for and is no loss.
@@ -160,6 +160,7 @@ private:
     void report_lost_past(const StreamKey& key, const Search& search, Instant now);
     void follow_clock(Now now);
     void hold_order(const StreamKey& key, Search& search);
+    void hold_order_for_early_reader(const StreamKey& key, Search& search, Instant now);
     void release_order(const StreamKey& key, Search& search);
     void stop_looking_back(const StreamKey& key, Search& search);
 
