@@ -31,7 +31,7 @@ class _Followed:
         self._asked: dict[str, tuple[dict[str, Any], list[str]]] = {}  # under way, by their ids
         self._requests = 0
         self._gaps = self._gaps_told = 0  # of this connection
-        self._asked_at = 0.0
+        self._due_at = 0.0  # from then on even a few finished messages are confirmed
         self._in_hand: dict[Any, list[str]] = {}  # of each thread or task
         self._last_task: Any = None  # that has asked, until it has ended
         self._handed_on: list[str] = []  # by tasks that have returned
@@ -98,18 +98,16 @@ class _Followed:
 
     def has_finished(self, at_least: int) -> bool:
         """Whether there are so many to confirm, or any some time after the last."""
-        return self._untold > 0 and (self._is_due() or self._untold >= at_least and len(self._asked) < _CONFIRMS_MAX)
-
-    def _is_due(self) -> bool:
-        return time.monotonic() - self._asked_at >= _FINISHED_AFTER
+        return self._untold > 0 and (time.monotonic() >= self._due_at
+                                     or self._untold >= at_least and len(self._asked) < _CONFIRMS_MAX)
 
     def take_finished(self, under_way_max: float = _CONFIRMS_MAX) -> list[dict[str, Any]]:
         """Requests that confirm them."""
         if self._untold == 0:
             return []
-        if self._is_due():  # the answers to those under way may only be waiting behind a backlog
+        if time.monotonic() >= self._due_at:  # the answers to those under way may only be waiting behind a backlog
             under_way_max = max(under_way_max, len(self._asked) + _CONFIRMS_WHEN_DUE)
-        self._asked_at = time.monotonic()
+        self._due_at = time.monotonic() + _FINISHED_AFTER
         in_row = list(itertools.takewhile(self._is_finished, self._received))
         requests = [self._request_for(in_row)] if in_row else []
         rest: collections.deque[str] = collections.deque()
