@@ -126,8 +126,11 @@ void LocalGroup::follow_start(Now now) {
     if (early_cut_ && early_cut_->date >= start.date)
         is_lowered |= merge_cuts(*std::exchange(early_cut_, {}));
     if (is_lowered) reader_.note_older_start({}, now.monotonic);
-    if (own_start_ && node_.close_start(*own_start_))
+    if (own_start_ && node_.close_start(*own_start_)) {
+        if (cuts_.is_open())
+            cuts_.lower.reset();  // it is this host's own, which closing has raised
         is_lowered |= merge_cuts(*std::exchange(own_start_, {}));
+    }
     start.waits = own_start_ && own_start_->waits;
     close_due_ = start.waits ? std::optional(now.monotonic + kClosePause) : std::nullopt;
     if (is_lowered) {

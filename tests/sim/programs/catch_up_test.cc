@@ -536,8 +536,10 @@ TEST_CASE("a worker whose host has just booted loses no job, and with a right cl
     }
     network.set_clock_offset(kBehind, 0);
     network.run_for(20s);
-    // A start is dated by the slowest clock, and its host never had that message.
-    CHECK(hosts.history().job(0).starts == (behind_ms > 0 ? 1 : 0));
+    // A start is dated by the slowest clock, and its host never had that message. A route's head
+    // shows that it is older all the same, unless the group is begun a second time.
+    const bool is_below_cut = is_first && hosts.has_routes();
+    CHECK(hosts.history().job(0).starts == (behind_ms > 0 && !is_below_cut ? 1 : 0));
     CHECK(hosts.history().job(1).starts == 1);
 }
 

@@ -241,6 +241,25 @@ TEST_CASE(
     CHECK(scene.starts(0) == 1);
 }
 
+TEST_CASE("a neighbour's slow clock gives a later member no job from before the group",
+          "[sim][programs][group_clocks]") {
+    GroupScene scene;
+    // If the topic is routed, the group's first host does not get all of these messages.
+    for (const std::size_t host : {0U, 2U, 3U, 4U}) scene.publish(host, 1h);
+    scene.set_clock_error(0, -1min);
+    scene.network.run_for(10s);
+    scene.start_worker(1);
+    scene.network.run_for(2s);
+    scene.set_clock_error(0, 0s);
+    scene.network.run_for(10s);
+    scene.start_worker(2);
+    scene.network.run_for(5s);
+    scene.publish(3, 1h);
+    scene.network.run_for(5s);
+    for (std::size_t message = 0; message < 4; ++message) CHECK(scene.starts(message) == 0);
+    CHECK(scene.starts(4) == 1);
+}
+
 TEST_CASE("a group does no job from before it began when its hosts' clocks are put right",
           "[sim][programs][group_clocks]") {
     // Host 1 notices the correction before host 2 does, and either may have begun the group.

@@ -19,8 +19,8 @@ std::uint64_t largest_offset_ms(const Core& core, const Links& links, int sign, 
 }
 
 // Between the cuts a date decides, and a publisher's clock may be behind. A durable subscription
-// cannot report what it loses to that, so it takes only the numbers that are older by uptime. Of a
-// route those count as had, as the flood would have brought them, and the rest come with their age.
+// cannot report what it loses to that, so it takes only the numbers that are older by uptime. A
+// route's older numbers join every reader's lower cut, as the flood would have brought them.
 void add_heads(Start& start, const Progress& progress, const Shelf& shelf, Instant now) {
     Cut& cut = start.upper.emplace(start.lower.value_or(Cut{}));
     for (const auto* each = progress.changed_after(0); each != nullptr;
@@ -31,7 +31,7 @@ void add_heads(Start& start, const Progress& progress, const Shelf& shelf, Insta
         const bool is_route = wire::route_of(key.epoch) != 0;
         const std::uint64_t older = entry.last_before(start.began).number;
         cut.raise(stream, start.is_shared || is_route ? entry.head : older);
-        if (is_route && !start.is_shared) start.lower->raise(stream, older);
+        if (is_route && start.lower) start.lower->raise(stream, older);
     }
     if (!start.is_shared) return;
     for (const KeptStatement* const kept : shelf.messages())
