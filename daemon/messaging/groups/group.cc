@@ -263,10 +263,27 @@ void Group::answer_claims(std::uint64_t last_turn, Now now) {
 bool Group::lets_stand(MemberId member, PendingClaims& pending, Now now) {
     if (room_to_grant(now) > 0 || std::ranges::none_of(pending.claims, &JobClaim::wanted))
         return false;
-    if (now.monotonic >= pending.since + kClaimStandsAfter &&
-        !std::exchange(pending.is_standing, true))
-        answer(member, pending.serial | GroupUpdate::Answer::kStands, {}, now);
+    if (now.monotonic >= pending.since + kClaimStandsAfter) {
+        // Its host has to name other jobs before its turn comes, or it would lose that turn.
+        if (are_all_taken(pending.claims)) return false;
+        if (!std::exchange(pending.is_standing, true))
+            answer(member, pending.serial | GroupUpdate::Answer::kStands, {}, now);
+    }
     wake_at(pending.since + (pending.is_standing ? kClaimStandsMax : kClaimStandsAfter));
+    return true;
+}
+
+// Returns the job's state if that has changed since it was claimed.
+std::optional<JobRange> Group::news_of(const JobRange& candidates, std::uint32_t offset) const {
+    const auto job = jobs_.range_of(candidates.at(offset), candidates.ends_ms);
+    return job && (job->state.is_finished() || job->state > candidates.state) ? job : std::nullopt;
+}
+
+bool Group::are_all_taken(const std::vector<JobClaim>& claims) const {
+    for (const JobClaim& claim : claims)
+        for (const JobRange& range : claim.candidates)
+            for (std::uint32_t i = 0; i < range.count; ++i)
+                if (!news_of(range, i)) return false;
     return true;
 }
 
@@ -279,9 +296,7 @@ void Group::answer(MemberId member, std::uint64_t serial, const std::vector<JobC
     for (const JobClaim& claim : claims)
         for (const JobRange& range : claim.candidates)
             for (std::uint32_t i = 0; i < range.count; ++i)
-                if (const auto job = jobs_.range_of(range.at(i), range.ends_ms);
-                    job && (job->state.is_finished() || job->state > range.state))
-                    append_jobs(update.jobs, *job);
+                if (const auto job = news_of(range, i)) append_jobs(update.jobs, *job);
     queue_update({view_.host_of(member)}, std::move(update), now);
 }
 

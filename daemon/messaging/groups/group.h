@@ -132,6 +132,8 @@ private:
     void free_orphans(Now now);
     void answer_claims(std::uint64_t last_turn, Now now);
     bool lets_stand(MemberId member, PendingClaims& pending, Now now);
+    std::optional<JobRange> news_of(const JobRange& candidates, std::uint32_t offset) const;
+    bool are_all_taken(const std::vector<JobClaim>& claims) const;
     void answer(MemberId member, std::uint64_t serial, const std::vector<JobClaim>& claims,
                 Now now);
     std::uint64_t room_to_grant(Now now) const;
