@@ -332,12 +332,13 @@ TEST_CASE("routine operation keeps all its rules in a star", "[sim][story][routi
     static constexpr std::array kKinds{&RoutineStory::tell, &RoutineStory::tell_with_limits,
                                        &RoutineStory::tell_with_keys};
     // Each of these stories takes as long as many small ones.
-    const std::uint64_t count = 1 + number_from_environment("HEARSAY_SIM_SEEDS", 1) / 16;
+    const std::uint64_t count =
+        kKinds.size() + number_from_environment("HEARSAY_SIM_SEEDS", 1) / 16;
     for (std::uint64_t seed = base_seed(); seed < base_seed() + count; ++seed) {
         INFO("replay with HEARSAY_SIM_SEED=" << seed
                                              << " HEARSAY_SIM_SEEDS=1 ./dev test sim_queues");
         RoutineStory story(seed, host::GroupView::kMeshMax);
-        (story.*kKinds.at(seed / 2 % kKinds.size()))();
+        (story.*kKinds.at((seed + seed / 6) % kKinds.size()))();
     }
 }
 
