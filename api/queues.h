@@ -106,7 +106,7 @@ struct Queue : QueueSettings {
     std::vector<GroupHost> hosts;  // the living ones that have workers
     std::vector<QueueHolder> holders;
     bool has_named_holders = false;  // an operator has chosen them, so they are never replaced
-    // As a holder has last told them, up to two seconds ago. Null: no holder is alive.
+    // As a holder has last told them: see QueueReport for their age. Null: no holder is alive.
     std::optional<QueueCounts> counts;
     std::optional<Duration> oldest_age;
     // Jobs on this host's disk that no other holder is known to have.

@@ -43,15 +43,15 @@ struct Job {
     JobState state;
     JobMessage message;
     std::uint64_t ends_ms = 0;
-    std::uint64_t line = 0;       // as in its message, or as another host has told it
-    std::uint64_t order = 0;      // in which this host has learnt that it is due
+    std::uint64_t line = 0;              // as in its message, or as another host has told it
+    std::uint64_t order = 0;             // in which this host has learnt that it is due
     std::optional<Instant> leased_at{};  // when a worker of this host last got it
     Instant ends_at{};                   // `ends_ms`, as the clock stood when its message was read
-    Instant changed_at{};         // when it arrived, became due, or its state was last told
-    bool is_leased = false;       // to a worker of this host
-    bool began_cut_off = false;   // this host was cut off when that lease began
-    bool is_lease_told = false;   // to the other hosts
-    bool is_lease_saved = false;  // in the lease file: once it is told, or has been resumed
+    Instant changed_at{};                // when it arrived, became due, or its state was last told
+    bool is_leased = false;              // to a worker of this host
+    bool began_cut_off = false;          // this host was cut off when that lease began
+    bool is_lease_told = false;          // to the other hosts
+    bool is_lease_saved = false;         // in the lease file: once it is told, or has been resumed
     std::uint32_t failed_by = 0;  // the number of the worker of this host that last failed it
     std::shared_ptr<const JobLease> lease{};  // null: it does not run, or its host has not said how
     std::optional<Instant> parked_until{};
