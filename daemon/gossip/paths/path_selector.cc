@@ -226,6 +226,7 @@ std::vector<NetworkPath> PathSelector::find_alternatives(const Neighbour& neighb
     const Endpoint& at = neighbour.path.remote;
     const bool is_on_link =
         at.is_link_local() || (std::ranges::count(named, at) > 0 && is_attached(at));
+    if (is_on_link && !has_several_interfaces_) return paths;
     for (const Endpoint& remote : named)
         for (const Interface& interface : interfaces_)
             if ((interface.index != current || !is_on_link) && interface.contains(remote) &&
