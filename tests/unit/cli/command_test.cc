@@ -223,12 +223,14 @@ TEST_CASE("a binary payload is published from standard input as it is") {
 }
 
 TEST_CASE("each line of standard input is a message, the last one without newline too") {
-    std::string seen;
+    std::vector<std::string> seen;
+    // The last line shares the request of the others if the input has ended by then.
     FakeDaemon daemon([&](FakeConnection& connection) {
-        for (const std::size_t size : {std::size_t{1}, std::size_t{2}}) {
+        while (seen.size() < 3) {
             const std::string line = connection.line();
-            seen += line.substr(line.find("\"sizes\"")) + connection.bytes(size);
-            connection.answer(line, R"("ok":true,"accepted":)" + std::to_string(3 - size) +
+            const auto sizes = Json::parse(line).at("sizes").get<std::vector<std::size_t>>();
+            for (const std::size_t size : sizes) seen.push_back(connection.bytes(size));
+            connection.answer(line, R"("ok":true,"accepted":)" + std::to_string(sizes.size()) +
                                         R"(,"refused":0,"messages":[])");
         }
     });
@@ -236,7 +238,7 @@ TEST_CASE("each line of standard input is a message, the last one without newlin
         run("publish t --lines --json --socket " + daemon.path(), "printf 'a\\n\\nbc' |");
     CHECK(outcome.exit_code == 0);
     daemon.finish();
-    CHECK(seen == R"("sizes":[1,0]}a"sizes":[2]}bc)");
+    CHECK(seen == std::vector<std::string>{"a", "", "bc"});
     CHECK(Json::parse(outcome.out)["accepted"] == 3);
 }
 
