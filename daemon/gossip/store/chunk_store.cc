@@ -16,6 +16,10 @@ constexpr std::size_t kChunkOverhead = 96;
 // Of batches that have gone, so many more than are stored may wait in the order of deadlines.
 constexpr std::size_t kGoneMax = 1024;
 
+// A group of this size, about a hundred short messages, does not give way to its publisher's newest
+// half. All such groups together take about 4 MiB at most (StoreShares::kGroupsMax).
+constexpr std::uint64_t kQuietBytes = std::uint64_t{64} << 10;
+
 }  // namespace
 
 wire::Chunk StoredBatch::frame_without_path(std::uint16_t index) const {
@@ -100,8 +104,8 @@ StoredBatch& ChunkStore::add(const wire::BatchHeader& header, const crypto::Uid&
     batch.letter_size = 0;
     batch.stored_at = Instant::max();
     batch.deadline = deadline;
-    batch.byte_count = kBatchOverhead + kChunkOverhead * header.chunk_count +
-                       batch.tree.byte_count();
+    batch.byte_count =
+        kBatchOverhead + kChunkOverhead * header.chunk_count + batch.tree.byte_count();
     bytes_ += batch.byte_count;
     by_uid_.insert(batch.slot);
     due_.push_back({deadline, batch.slot, batch.generation});
@@ -376,8 +380,9 @@ StoredBatch* StoreShares::next_out_of(const Share& share, const StoredBatch& kee
     for (const auto& [key, group] : share.groups) {
         StoredBatch* const oldest = group.oldest == &keep ? keep.place.newer : group.oldest;
         if (oldest == nullptr) continue;
-        const bool is_old = share.added - oldest->added_before > share.bytes / 2;
-        const std::array size{std::uint64_t{is_old}, class_bytes[key.lifetime_class],
+        const bool gives_way =
+            group.bytes > kQuietBytes && share.added - oldest->added_before > share.bytes / 2;
+        const std::array size{std::uint64_t{gives_way}, class_bytes[key.lifetime_class],
                               tier_bytes[key.lifetime_class][key.tier], group.bytes};
         if (size <= most) continue;
         most = size;
