@@ -25,14 +25,15 @@ LinkMask Tree::lazy(const crypto::NodeId& publisher, Instant now) {
         return true;
     });
     // Only eager links hold a publisher back. All neighbours may have pruned it, if they had its
-    // last batches from a member of a route first.
+    // last batches from a member of a route first. Beside a narrow link, further copies would harm.
     if (publisher == core_.self_id) {
         const LinkMask unused = branch.lazy | core_.sites.closed_to(publisher);
-        bool has_eager = false;
+        bool keeps_prunes = false;
         links_.for_each([&](const Link& link) {
-            has_eager |= (unused & link.mask()) == 0 && !link.is_slow() && !link.is_leaf();
+            const bool is_eager = (unused & link.mask()) == 0 && !link.is_slow() && !link.is_leaf();
+            keeps_prunes |= is_eager || link.drain().is_narrow(now);
         });
-        if (!has_eager) {
+        if (!keeps_prunes) {
             branch.lazy = 0;
             branch.lapses.clear();
         }
