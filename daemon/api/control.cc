@@ -606,6 +606,9 @@ Control::Control(Loop& loop, NodeCommands& node, const config::Config& config, W
     node.on_last_turn = [this] {
         if (parts_) parts_->hub.feed().backlogs().take_all();
     };
+    node.on_left = [this](const Refusal& why) {
+        if (parts_) parts_->hub.publishing().refuse_waiting(error_of(why));
+    };
     node.on_room = [this] {
         if (parts_) parts_->handle_room();
     };

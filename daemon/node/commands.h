@@ -124,6 +124,8 @@ public:
     std::function<void(gossip::DeliveryRun)> on_delivery;
     // The daemon stops and delivers nothing more, but the message store can still be read.
     std::function<void()> on_last_turn;
+    // The host has left its network or stops. No message that still waits will be accepted.
+    std::function<void(const Refusal&)> on_left;
     std::function<void(const gossip::Event&)> on_event;
     // Room may have come after refusals::kBusy.
     std::function<void()> on_room;

@@ -332,6 +332,8 @@ void Node::Parts::finish_leaving() {
     names_timer.stop();
     names_told.clear();
     sockets.set_interfaces(interfaces, false);
+    if (node.on_left)
+        node.on_left(leaving == Leaving::for_good ? refusals::kLeaving : refusals::kLeavingNetwork);
     if (std::exchange(leaving, Leaving::no) == Leaving::for_good) return loop.stop();
     if (move) finish_move();
 }

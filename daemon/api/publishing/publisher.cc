@@ -431,6 +431,18 @@ void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t i
     answer_if_complete(*publish);
 }
 
+// The rest of the request is refused too, so that it does not overtake.
+void Publisher::refuse_unaccepted(ApiPublish& publish, const ApiError& error) {
+    const std::size_t count = std::exchange(publish.unaccepted, 0);
+    if (count == 0) return;
+    if (publish.refused == 0) publish.error = error;
+    publish.refusal = error;
+    publish.refused += count;
+    unaccepted_charge_.set(unaccepted_charge_.size() - std::exchange(publish.unaccepted_cost, 0));
+    output_.end_pending(count);
+    answer_if_complete(publish);
+}
+
 void Publisher::await_disks(const std::shared_ptr<ApiPublish>& publish, const JobId& first) {
     ++publish->job.unstored;
     output_.begin_pending();

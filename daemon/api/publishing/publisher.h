@@ -98,6 +98,7 @@ public:
     void take_payload();
     void accept(const std::shared_ptr<ApiPublish>& publish, std::size_t index,
                 const gossip::Event& accepted);
+    void refuse_unaccepted(ApiPublish& publish, const ApiError& error);
     // After a reload: the rest of the request may be refused.
     void check_rights();
 

@@ -73,6 +73,12 @@ void Publishing::handle_accepted(const gossip::Event& event) {
     if (++waiting.accepted == waiting.count) waiting_.erase(found);
 }
 
+void Publishing::refuse_waiting(const ApiError& error) {
+    on_accepted_.clear();
+    for (const auto& [first, waiting] : std::exchange(waiting_, {}))
+        waiting.publisher->refuse_unaccepted(*waiting.publish, error);
+}
+
 const std::string& Publishing::why_slowed(bool is_refused) {
     Slowed& slowed = is_refused ? refused_for_ : slowed_by_;
     if (const Instant at = uses_.now().monotonic; at >= slowed.until)

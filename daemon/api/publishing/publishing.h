@@ -53,6 +53,8 @@ public:
         on_accepted_.insert_or_assign(ticket, std::move(on_accepted));
     }
     void handle_accepted(const gossip::Event& event);
+    // The engine has ended. The next one counts its tickets anew, so none may stay behind.
+    void refuse_waiting(const ApiError& error);
     // Which host limits publishing; empty: none. Up to a second old, as it costs a snapshot.
     const std::string& why_slowed(bool is_refused);
     // For what takes too long for the loop's thread, on which it runs only if there is no other.

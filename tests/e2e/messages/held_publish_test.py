@@ -59,6 +59,27 @@ class HeldPublish(Case):
         self.assertIn("/", in_python.result())
         self.assertIsInstance(hurried_python.exception(), hearsay.NoAnswer)
 
+    def check_the_end_of_a_hold(self, end):
+        a, b = self.network_of("alpha", "beta", config='[flood]\nrate = "64KiB"\n')
+        reader, flood = self.enterContext(b.api()), self.enterContext(a.api())
+        reader.call("subscribe", topics=["t"])
+        flood.sock.sendall(json.dumps({"op": "publish", "topic": "t", "sizes": [1000] * 1000}).encode()
+                           + b"\n" + bytes(1000 * 1000))
+        eventually(lambda: a.call("status")["waiting"]["topics"], "the flood to wait")
+        end(a)
+        reply, _ = flood.read()
+        self.assertEqual(reply["error"]["code"], "leaving")
+        self.assertEqual(reply["accepted"] + reply["refused"], 1000)
+        self.assertEqual([reader.next_event("message")[0]["id"] for _ in range(reply["accepted"])],
+                         reply["messages"][:reply["accepted"]])
+        self.assertTrue(reader.is_silent(0.3))
+
+    def test_a_stop_refuses_what_it_cannot_send(self):
+        self.check_the_end_of_a_hold(lambda host: host.stop())
+
+    def test_leaving_the_network_refuses_what_it_cannot_send(self):
+        self.check_the_end_of_a_hold(lambda host: host.call("network.leave"))
+
     def test_python_waits_for_the_reply_when_the_hold_has_just_ended(self):
         a, = self.network_of("alpha")
         client = self.enterContext(hearsay.Client(f"{a.folder}/api", 3))
