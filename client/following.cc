@@ -41,12 +41,6 @@ void Following::begin_anew() {
     received_.clear();
     asked_.clear();
     finished_ = finished_in_row_ = 0;
-    gap_count_ = gaps_taken_ = 0;
-}
-
-std::optional<std::uint64_t> Following::take_gap_count() {
-    if (std::exchange(gaps_taken_, gap_count_) == gap_count_) return std::nullopt;
-    return gap_count_;
 }
 
 bool Following::receive(const std::string& id) {

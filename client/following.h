@@ -34,9 +34,6 @@ public:
     void begin_anew();
     // False: it has been given out before.
     bool receive(const std::string& id);
-    void receive_gap() { ++gap_count_; }
-    // How many gaps this connection has brought; nullopt: none since the last call.
-    std::optional<std::uint64_t> take_gap_count();
     // In any order.
     void finish(const std::string& id);
     void finish_all(const std::set<std::string_view>& except = {});
@@ -77,8 +74,6 @@ private:
     std::size_t finished_ = 0;         // of those
     std::size_t finished_in_row_ = 0;  // of those, from the first on
     std::deque<Asked> asked_;
-    std::uint64_t gap_count_ = 0;
-    std::uint64_t gaps_taken_ = 0;
 };
 
 // Adds what makes a subscribe request one of a reader with a name. False: the name is none.

@@ -525,10 +525,6 @@ bool hearsay_client::check_deadline() {
 
 bool hearsay_client::is_news() {
     if (item.view.kind == HEARSAY_QUESTION && has_answer_limit) return check_deadline();
-    // The daemon never repeats the gap `sealed` by itself, so it does not count that.
-    if (item.view.kind == HEARSAY_GAP &&
-        hearsay::json_text(hearsay::json_member(item.line, "reason")) != "sealed")
-        following.receive_gap();
     return item.view.kind != HEARSAY_MESSAGE || !following.is_on() || following.receive(item.id);
 }
 
@@ -662,14 +658,11 @@ void hearsay_client::tell_finished(std::size_t at_least) {
     }
 }
 
-// If this fails the gaps come again, which is no error. A daemon of 0.6.0 refuses the request.
+// If this fails the gaps come again, which is no error.
 void hearsay_client::confirm_gaps() {
-    const auto is_gap = [](const auto& later) { return later.view.kind == HEARSAY_GAP; };
-    if (connection.fd() < 0 || !connection.is_ours() || std::ranges::any_of(ahead, is_gap)) return;
-    const auto count = following.take_gap_count();
-    if (!count) return;
+    if (unconfirmed_gap == 0 || connection.fd() < 0 || !connection.is_ours()) return;
     keep_connection();
-    ask(R"("op":"confirm","gaps":)" + std::to_string(*count));
+    ask(R"("op":"confirm","gap":)" + std::to_string(std::exchange(unconfirmed_gap, 0)));
 }
 
 hearsay_code hearsay_client::confirm_all() {
@@ -716,6 +709,9 @@ std::vector<std::string> hearsay_client::drop_messages() {
 hearsay_code hearsay_client::give_out(hearsay_item* out) {
     if (item.view.kind == HEARSAY_MESSAGE) listening.note_message(item.id);
     if (item.view.kind == HEARSAY_MESSAGE && work) work->at_hand = item.id;
+    if (item.view.kind == HEARSAY_GAP)
+        unconfirmed_gap = hearsay::json_number(hearsay::json_member(item.line, "number"))
+                              .value_or(unconfirmed_gap);
     if (item.view.kind == HEARSAY_ANSWER || item.view.kind == HEARSAY_ASKED) {
         posted_questions.rename(item.id, item.view.kind == HEARSAY_ASKED);
         item.point();

@@ -98,6 +98,7 @@ struct hearsay_client {
     std::optional<hearsay::client::KnownValues> watched;
     std::optional<hearsay::client::Work> work;  // also after it has left
     std::chrono::steady_clock::time_point finished_told_at;
+    std::uint64_t unconfirmed_gap = 0;  // the number of the last gap that was given out
     std::shared_ptr<hearsay::client::RunCourse> run;  // the last one; it has its own connection
     bool finishes_by_hand = false;
     bool has_answer_limit = false;  // also after it has stopped answering

@@ -22,8 +22,7 @@ class Receipts {
   constructor(save) {
     this.save = save;
     this.connection = 0;
-    this.gaps = 0; // that the program has had of this connection
-    this.gapsTold = 0;
+    this.gap = 0; // the number of the last gap that the program has had; 0 after a flush
     /** @type {Map<string, Receipt>} */
     this.given = new Map();
     /** @type {Receipt[] | undefined} The confirmations of the next request, until that is sent. */
@@ -37,7 +36,6 @@ class Receipts {
   /** Before each connection, which will not repeat what is saved by now. */
   forgetSaved() {
     this.connection++;
-    this.gaps = this.gapsTold = 0;
     for (const [id, receipt] of this.given) if (receipt.isSaved) this.given.delete(id);
   }
 
@@ -98,9 +96,9 @@ class Receipts {
   }
 
   async flush() {
-    // If this fails the gaps come again, which is no error. A daemon of 0.6.0 refuses it.
-    const gaps = this.gapsTold < this.gaps && this.save({ gaps: this.gaps }).catch(() => {});
-    this.gapsTold = this.gaps;
+    // If this fails the gaps come again, which is no error.
+    const gaps = this.gap !== 0 && this.save({ gap: this.gap }).catch(() => {});
+    this.gap = 0;
     await Promise.all([this.answered, gaps]);
     const [error] = this.unsaved.values();
     this.unsaved.clear();
@@ -156,7 +154,7 @@ async function subscribe(context, topics, options, confirm, onClosed) {
     try {
       for await (const { line, payloads = [] } of frames) {
         if (line.event === "gap") onGap({ reason: line.reason, messages: line.messages });
-        if (line.event === "gap" && line.reason !== "sealed" && name !== undefined) receipts.gaps++;
+        if (line.event === "gap" && line.number) receipts.gap = line.number;
         if (line.event !== "messages") continue;
         for (const message of messagesOf(line, payloads, withConfirm)) {
           if (stream.life.signal.aborted) break;

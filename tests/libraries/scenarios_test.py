@@ -395,13 +395,17 @@ class Scenarios(Hosts):
 
     def test_confirmed_gap_is_not_reported_again(self):
         self.begin("t/* durable").kill()
-        self.publish("t/first")
+        self.publish("t/first", "t/second")
         self.publisher.publish("t/expired", b"", lifetime=1)
-        with Api(self.host.path, timeout=PATIENCE) as api:
-            eventually(lambda: any(one["dropped"] for one in api.call("clients", local=True)["hosts"][0]["clients"]),
-                       "the message to expire")
+        time.sleep(2)  # nothing shows that a message has expired behind one that still waits
         program = self.subscribed("t/* durable")
         self.assertEqual(program.topics(1), ["t/first"])
+        # The gap has been sent, but the program has not had it.
+        self.assertEqual(program("confirm"), "ok")
+        self.assertFalse(program.has_reported_loss(), program.log)
+        program.kill()
+        program = self.subscribed("t/* durable")
+        self.assertEqual(program.topics(1), ["t/second"])
         eventually(lambda: program("cancel") == "cancelled" and program.has_reported_loss(), "the gap")
         self.assertEqual(program("confirm"), "ok")
         program.kill()

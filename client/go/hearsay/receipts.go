@@ -21,8 +21,7 @@ type receipts struct {
 	underWay   int              // confirmations without a reply, with the unsent ones
 	idle       chan struct{}    // closed when underWay returns to 0
 	unsaved    map[string]error // failed confirmations since the last flush
-	gaps       int              // that the program has had of this connection
-	gapsTold   int
+	gap        uint64           // the number of the last gap that the program has had; 0 after a flush
 }
 
 type receipt struct {
@@ -43,7 +42,6 @@ func (r *receipts) forgetSaved() {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	r.connection++
-	r.gaps, r.gapsTold = 0, 0
 	for id, known := range r.given {
 		if known.saved {
 			delete(r.given, id)
@@ -150,20 +148,20 @@ func (r *receipts) noteResult(known *receipt, err error) {
 	}
 }
 
-func (r *receipts) noteGap() {
+func (r *receipts) noteGap(number uint64) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	r.gaps++
+	r.gap = number
 }
 
 func (r *receipts) flush(ctx context.Context) error {
 	r.mutex.Lock()
-	idle, gaps, told := r.idle, r.gaps, r.gapsTold
-	r.gapsTold = gaps
+	idle, gap := r.idle, r.gap
+	r.gap = 0
 	r.mutex.Unlock()
-	if told < gaps {
-		// If this fails the gaps come again, which is no error. A daemon of 0.6.0 refuses it.
-		_ = r.client.Call(ctx, "confirm", request{"gaps": gaps, "name": r.name}, nil)
+	if gap != 0 {
+		// If this fails the gaps come again, which is no error.
+		_ = r.client.Call(ctx, "confirm", request{"gap": gap, "name": r.name}, nil)
 	}
 	select {
 	case <-idle:

@@ -78,7 +78,12 @@ type Subscription struct {
 // arrival is a gap, or the messages of one line. To hand them over one by one would cost more than all else.
 type arrival struct {
 	messages []*Message
-	gap      *Gap
+	gap      *gapEvent
+}
+
+type gapEvent struct {
+	Gap
+	Number uint64 // by which a durable subscription confirms it; 0 if there is nothing to confirm
 }
 
 // Subscribe returns once the daemon has registered the patterns, in which * matches any run of
@@ -107,14 +112,14 @@ func (s *Subscription) Next(ctx context.Context) (*Message, error) {
 		if gap == nil {
 			return message, err
 		}
-		s.stream.client.reportGap(*gap, s.options.OnGap, "messages of "+strings.Join(s.topics, ", "))
-		if s.receipts != nil && gap.Reason != "sealed" {
-			s.receipts.noteGap()
+		s.stream.client.reportGap(gap.Gap, s.options.OnGap, "messages of "+strings.Join(s.topics, ", "))
+		if s.receipts != nil && gap.Number != 0 {
+			s.receipts.noteGap(gap.Number)
 		}
 	}
 }
 
-func (s *Subscription) take(ctx context.Context) (*Message, *Gap, error) {
+func (s *Subscription) take(ctx context.Context) (*Message, *gapEvent, error) {
 	if err := acquire(ctx, s.reading); err != nil {
 		return nil, nil, err
 	}
@@ -206,7 +211,7 @@ func (s *Subscription) handle(_ *conn, f *frame) error {
 	case "lagged": // the daemon's queue has overflowed, but its store still has the messages
 		return errResume
 	case "gap":
-		var gap Gap
+		var gap gapEvent
 		if err := f.decode(&gap); err != nil {
 			return err
 		}

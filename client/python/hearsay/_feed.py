@@ -48,6 +48,7 @@ class _Missing:
     gaps: int = 0
     reason: str = ""
     messages: int = 0  # in the gap: at least so many, of any topic
+    number: int = 0  # by which a durable subscription confirms the gap
 
 
 class _Feed(Generic[_Item]):
@@ -105,7 +106,7 @@ class _Feed(Generic[_Item]):
             requests = earlier + self._followed.take_finished(math.inf)
             gaps = self._followed.take_gaps()
         replies = _ask_all(self._path, requests + gaps, self._timeout) if requests or gaps else {}
-        replies.pop("gaps", None)  # a daemon of 0.6.0 refuses it, and the gaps then come again
+        replies.pop("gaps", None)  # if that has failed the gaps come again, which is no error
         own = [replies[request["id"]] for request in requests[len(earlier):]]
         with self._lock:
             for reply in own:
@@ -209,8 +210,8 @@ class _Feed(Generic[_Item]):
     def _note_missing(self, missing: _Missing) -> None:
         if missing.gaps:
             self.gaps += missing.gaps
-            if self._followed is not None and missing.reason != "sealed":
-                self._followed.receive_gap()
+            if self._followed is not None and missing.number:
+                self._followed.gap = missing.number
             reads_only_new = "since" not in self._request and self._followed is None
             if (reads_only_new and missing.reason == "dropped"
                     or self._has_overflowed and missing.reason in ("dropped", "unknown_id")):

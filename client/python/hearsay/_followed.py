@@ -30,8 +30,8 @@ class _Followed:
         self._untold = 0  # how many of those are finished, at most
         self._asked: dict[str, tuple[dict[str, Any], list[str]]] = {}  # under way, by their ids
         self._requests = 0
-        self._gaps = self._gaps_told = 0  # of this connection
         self._due_at = 0.0  # from then on even a few finished messages are confirmed
+        self.gap = 0  # the number of the last gap that the program has had, until it is confirmed
         self._in_hand: dict[Any, list[str]] = {}  # of each thread or task
         self._last_task: Any = None  # that has asked, until it has ended
         self._handed_on: list[str] = []  # by tasks that have returned
@@ -40,7 +40,6 @@ class _Followed:
         """The daemon sends again what it does not know to be finished."""
         self._received.clear()
         self._asked.clear()
-        self._gaps = self._gaps_told = 0
         oldest = time.monotonic() - _LIFETIME_MAX
         self._given = {message: known for message, known in self._given.items()
                        if not known[0] or known[1] > oldest}
@@ -57,13 +56,10 @@ class _Followed:
                          "this program is started again", _UNFINISHED_MAX, self.name)
         return True
 
-    def receive_gap(self) -> None:
-        self._gaps += 1
-
     def take_gaps(self) -> list[dict[str, Any]]:
         """The request that confirms the gaps, if one has come since the last call."""
-        told, self._gaps_told = self._gaps_told, self._gaps
-        return [{"op": "confirm", "id": "gaps", "gaps": self._gaps, "name": self.name}] if told < self._gaps else []
+        gap, self.gap = self.gap, 0
+        return [{"op": "confirm", "id": "gaps", "gap": gap, "name": self.name}] if gap else []
 
     def hand(self, message: str, who: Any) -> None:
         if not isinstance(who, int):

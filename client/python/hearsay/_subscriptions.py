@@ -180,7 +180,7 @@ def _messages_in(line: dict[str, Any], payloads: list[bytes]) -> list[Any]:
     if kind == "lagged":
         return [_Missing(lagged=line["messages"])]
     if kind == "gap":
-        return [_Missing(gaps=1, reason=line["reason"], messages=line["messages"])]
+        return [_Missing(gaps=1, reason=line["reason"], messages=line["messages"], number=line.get("number", 0))]
     return [line] if "ok" in line else []
 
 

@@ -78,11 +78,13 @@ void ApiBacklog::add_loss(std::uint64_t messages) {
     unreported_loss_.reset();
 }
 
-void ApiBacklog::add_gap(gossip::ReplayGap reason, std::uint64_t messages) {
+void ApiBacklog::add_gap(gossip::ReplayGap reason, std::uint64_t messages, std::uint64_t number) {
     std::string line;
     JsonWriter json(line);
     json.begin_object().key("event").text("gap").key("reason").text(gossip::name_of(reason));
-    json.key("messages").number(messages).end_object();
+    json.key("messages").number(messages);
+    if (number != 0) json.key("number").number(number);
+    json.end_object();
     add_reply(line += '\n');
 }
 

@@ -46,7 +46,7 @@ public:
     // At least so many messages never reached this host.
     void add_loss(std::uint64_t messages);
     // Always enters: for readers of the store, which is read only while there is room.
-    void add_gap(gossip::ReplayGap reason, std::uint64_t messages);
+    void add_gap(gossip::ReplayGap reason, std::uint64_t messages, std::uint64_t number = 0);
 
     // Fills `parts` with the first of what waits, and returns how many there are.
     std::size_t pending(std::span<std::string_view> parts) const;

@@ -188,9 +188,9 @@ void Output::add_loss(std::uint64_t messages) {
     wake();
 }
 
-void Output::add_gap(gossip::ReplayGap reason, std::uint64_t messages) {
+void Output::add_gap(gossip::ReplayGap reason, std::uint64_t messages, std::uint64_t number) {
     flush_batch();
-    backlog_.add_gap(reason, messages);
+    backlog_.add_gap(reason, messages, number);
 }
 
 void Output::flush_batch() {

@@ -108,7 +108,7 @@ public:
     // Each stands behind the messages so far.
     void add_sealed_gap();
     void add_loss(std::uint64_t messages);
-    void add_gap(gossip::ReplayGap reason, std::uint64_t messages);
+    void add_gap(gossip::ReplayGap reason, std::uint64_t messages, std::uint64_t number = 0);
     // Puts what a batch has collected into the backlog.
     void flush_batch();
     // Frees the buffers of the batch, unless they will soon be needed and there is memory to spare.

@@ -83,6 +83,10 @@ public:
     void add_gap(gossip::ReplayGap reason, std::uint64_t messages) override {
         output_.add_gap(reason, messages);
     }
+    void add_numbered_gap(gossip::ReplayGap reason, std::uint64_t messages,
+                          std::uint64_t number) override {
+        output_.add_gap(reason, messages, number);
+    }
     void add_loss(std::uint64_t messages) override { output_.add_loss(messages); }
     void add_sealed_gap() override { output_.add_sealed_gap(); }
 

@@ -131,7 +131,7 @@ std::optional<ApiError> SubscriberConnection::find_owner(const UnsubscribeReques
 
 // The reply waits until the last of the messages is on disk.
 void SubscriberConnection::confirm(const ConfirmRequest& request) {
-    if (request.gaps) return confirm_gaps(request);
+    if (request.gap) return confirm_gaps(request);
     const JobsRequest& ids = request.ids;
     if (ids.message.has_value() == ids.messages.has_value() ||
         (ids.messages && ids.messages->size() > kApiMessagesPerPublishMax))
@@ -174,13 +174,13 @@ void SubscriberConnection::confirm(const ConfirmRequest& request) {
 void SubscriberConnection::confirm_gaps(const ConfirmRequest& request) {
     if (request.ids.message || request.ids.messages)
         return output().reply_error(request,
-                                    {"bad_request", R"(give "message" or "gaps", and not both)"});
+                                    {"bad_request", R"(give "message" or "gap", and not both)"});
     NamedReader* const reader =
         feed_.readers().find(program_.user(), request.name.value_or(program_.reading().durable));
     if (reader == nullptr)
         return output().reply_error(
-            request, {"bad_request", R"("gaps" needs a durable subscription, or its "name")"});
-    reader->confirm_gaps(request.gaps.value_or(0));
+            request, {"bad_request", R"("gap" needs a durable subscription, or its "name")"});
+    reader->confirm_gaps(request.gap.value_or(0));
     const Reply reply = defer_reply(request);
     feed_.confirmations().add(feed_.after_backlogs([reply](const std::string& problem) {
         problem.empty() ? reply(std::nullopt) : reply(error_of(refusals::kCannotWriteState));

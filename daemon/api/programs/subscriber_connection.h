@@ -44,7 +44,7 @@ struct ConfirmRequest : TypedRequest {
     JobsRequest ids{*this};
     Text name = text("name");
     bool alone = flag("alone");
-    Number gaps = number("gaps");
+    Number gap = number("gap");
 };
 
 // Sets the batching that a `subscribe` asks for, and returns its reply with all warnings.

@@ -45,7 +45,6 @@ void Backlog::rewind() {
     sent_.clear();
     sent_bytes_ = 0;
     sent_gaps_.clear();
-    gap_count_ = 0;
 }
 
 // What it was sent can still be confirmed over another connection.
@@ -140,8 +139,8 @@ void Backlog::confirm_later(bool alone) {
     if (!alone) take_out(sent_.begin(), sent_.end());
 }
 
-bool Backlog::confirm_gaps(std::uint64_t count) {
-    if (count != gap_count_) return false;
+bool Backlog::confirm_gaps(std::uint64_t last) {
+    if (last != last_gap_) return false;
     finish_gaps_before(UINT64_MAX);
     return true;
 }

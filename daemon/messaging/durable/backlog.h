@@ -48,10 +48,12 @@ public:
     bool confirm(const gossip::MessageId& message, bool alone);
     // Likewise for a message that was sent from the store, behind all of these.
     void confirm_later(bool alone);
-    // To be called for each gap that the program is sent, also from the store.
-    void count_gap() { ++gap_count_; }
-    // The last program has read so many gaps. False, and none is finished, if it was sent more.
-    bool confirm_gaps(std::uint64_t count);
+    // Numbers a gap that the program is sent, also from the store. The numbers follow the clock, so
+    // that one from before a restart of the daemon does not confirm another gap.
+    std::uint64_t number_gap(WallTime now) { return last_gap_ = std::max(last_gap_ + 1, now.ms); }
+    // Finishes the gaps that were sent. False, and none is finished, if the last has another
+    // number.
+    bool confirm_gaps(std::uint64_t last);
     // Finishes the gaps that the program has had time to read.
     void settle_gaps(Instant now);
 
@@ -111,7 +113,7 @@ private:
     std::deque<Sent> sent_;
     std::size_t sent_bytes_ = 0;
     std::deque<SentGap> sent_gaps_;
-    std::uint64_t gap_count_ = 0;
+    std::uint64_t last_gap_ = 0;  // its number
 };
 
 }  // namespace hearsay::host

@@ -523,11 +523,12 @@ void Follower::look_for_losses() {
 
 void Follower::tell_gap(const gossip::Gap& gap) {
     missed_ahead_ = 0;
-    if (named_ != nullptr) named_->backlog.count_gap();
     if (gap.reason != gossip::ReplayGap::never_came) missed_ += gap.missed;
+    if (named_ == nullptr) return program_.add_gap(gap.reason, gap.missed);
     // Its own id a named reader cannot have made up.
     const bool is_own_id = is_resumed_ && gap.reason == gossip::ReplayGap::unknown_id;
-    program_.add_gap(is_own_id ? gossip::ReplayGap::restarted : gap.reason, gap.missed);
+    program_.add_numbered_gap(is_own_id ? gossip::ReplayGap::restarted : gap.reason, gap.missed,
+                              named_->backlog.number_gap(feed_.now().wall));
 }
 
 }  // namespace hearsay::host

@@ -91,7 +91,8 @@ std::optional<gossip::Cursor> NamedReader::resume(bool in_order) {
     }
     last_gap_ = {};
     is_gap_queued_ = false;
-    newest_.reset();
+    // A gap that is sent again no longer says which batches it has passed.
+    if (!cursor_ || !sent_.empty()) newest_.reset();
     sent_.clear();
     sent_bytes_ = 0;
     return std::exchange(cursor_, std::nullopt);
@@ -162,8 +163,8 @@ void NamedReader::note_gap(const gossip::ReplayStep& step, WallTime now) {
     if (step.passed) newest_ = behind(*step.passed);
 }
 
-void NamedReader::confirm_gaps(std::uint64_t count) {
-    if (!backlog.confirm_gaps(count)) return;
+void NamedReader::confirm_gaps(std::uint64_t last) {
+    if (!backlog.confirm_gaps(last)) return;
     last_gap_ = {};
     for (Sent& sent : sent_) sent.gap_before = {};
     finish_sent(0);  // the place on disk passes the gap

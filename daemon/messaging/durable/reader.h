@@ -112,7 +112,7 @@ public:
     // A reader that ends before it has got to the step's gap, or soon after, is sent it again.
     void note_gap(const gossip::ReplayStep& step, WallTime now);
     // Unless it confirms it: see Backlog::confirm_gaps().
-    void confirm_gaps(std::uint64_t count);
+    void confirm_gaps(std::uint64_t last);
     // An earlier place of this name had to make room for another reader.
     bool was_evicted() const { return was_evicted_; }
     void set_evicted() { was_evicted_ = true; }
@@ -187,8 +187,8 @@ private:
     std::set<gossip::MessageId> sent_in_order_;      // at most kUnconfirmedMax
     std::map<gossip::Position, crypto::Uid> ahead_;  // see has_finished_ahead()
     std::optional<gossip::MessageId> newest_;  // the place once all that was sent is confirmed
-    std::optional<gossip::Cursor> cursor_;  // of this run of the daemon, while nobody reads
-    gossip::Gap last_gap_;                  // sent after the newest message
+    std::optional<gossip::Cursor> cursor_;     // of this run of the daemon, while nobody reads
+    gossip::Gap last_gap_;                     // sent after the newest message
     WallTime last_gap_at_;
     std::optional<gossip::MessageId> confirmed_;  // last, so that it may be confirmed again
     bool is_gap_queued_ = false;  // behind unconfirmed messages, so perhaps never read

@@ -150,6 +150,11 @@ public:
                          std::uint32_t attempt) = 0;
     // Each stands behind the messages so far. Losses are added up while there is no room.
     virtual void add_gap(gossip::ReplayGap reason, std::uint64_t messages) = 0;
+    // A durable subscription confirms a gap by its number.
+    virtual void add_numbered_gap(gossip::ReplayGap reason, std::uint64_t messages,
+                                  std::uint64_t /*number*/) {
+        add_gap(reason, messages);
+    }
     virtual void add_loss(std::uint64_t messages) = 0;
     virtual void add_sealed_gap() = 0;
 

@@ -95,10 +95,13 @@ class Backlog(BacklogCase):
             if is_in_backlog:
                 a.stop()
                 a.start()
-            # A program that confirms nothing, or other gaps than it was sent, may not have read it.
+            api = self.subscribe(a)
+            earlier = api.next_event("gap")[0]["number"]
+            self.leave(a, api)
+            # The late confirmation of an earlier connection does not show that this one has read its gap.
             api = self.subscribe(a)
             api.next_event("gap")
-            api.call("confirm", gaps=2)
+            api.call("confirm", gap=earlier)
             self.leave(a, api)
             self.assertEqual([a.command(*words).returncode for _ in range(2)], [1, 0])
             a.stop()
