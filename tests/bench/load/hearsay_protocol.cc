@@ -28,7 +28,7 @@ public:
 
     void append_subscribe(std::string& out, std::string_view topic) override {
         out.append(R"({"op":"subscribe","runs":true,)");
-        if (options_.is_ordered) out.append(R"("ordered":true,)");
+        if (options_.is_unordered) out.append(R"("ordered":false,)");
         out.append(R"("topics":[")");
         // The others come first, also when sorted, and fail only at the end of a topic.
         for (std::uint64_t i = 1; i < options_.patterns; ++i)

@@ -125,8 +125,8 @@ Options parse_options(const std::vector<std::string>& arguments) {
             options.endpoints.push_back(argument);
         } else if (argument == "--identical") {
             options.is_identical = true;
-        } else if (argument == "--ordered") {
-            options.is_ordered = true;
+        } else if (argument == "--unordered") {
+            options.is_unordered = true;
         } else if (argument == "--pause") {
             options.is_pausing = true;
         } else if (i + 1 < arguments.size()) {
@@ -148,7 +148,7 @@ std::string usage() {
     return "usage: hearsay_load --systems\n"
            "       hearsay_load --system SYSTEM --publish ENDPOINT[:RATE[:COUNT]]...\n"
            "    [--topic T] [--size BYTES] [--seconds S] [--drain S] [--warm-up S] [--window N]\n"
-           "    [--batch-max N] [--identical] [--ordered] [--subscribe ENDPOINT]... [--topics N]\n"
+           "    [--batch-max N] [--identical] [--unordered] [--subscribe ENDPOINT]... [--topics N]\n"
            "    [--lifetimes N] [--to WORD[,WORD]...]... [--patterns N] [--pause]\n"
            "    SOCKET|ADDRESS:PORT|NUMBER...\n"
            "Subscribes at every endpoint, or at those of --subscribe, publishes as planned, and\n"

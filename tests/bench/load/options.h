@@ -33,7 +33,7 @@ struct Options {
     std::uint64_t window = 8192;   // messages of one publisher that may wait to be taken
     std::uint64_t batch_max = 64;  // messages in one publish request
     bool is_identical = false;     // every payload is the same: only counted
-    bool is_ordered = false;       // subscribers ask for each publisher's order
+    bool is_unordered = false;     // subscribers ask for no order
     bool is_pausing = false;       // before and after measuring, so that the caller can read meters
 
     std::string topic_of(std::uint64_t message) const;
