@@ -339,7 +339,9 @@ func (d *driver) obey(words []string) (said string, err error) {
 		if verb == "cancel" {
 			time.AfterFunc(50*time.Millisecond, cancel)
 		}
-		if d.last, err = d.subscription.Next(ctx); err == nil {
+		var message *hearsay.Message
+		if message, err = d.subscription.Next(ctx); err == nil {
+			d.last = message
 			return fmt.Sprint(d.last.Topic, " ", len(d.last.Payload)), nil
 		}
 	}
