@@ -476,6 +476,9 @@ std::size_t flood_beside_route(std::size_t size, std::uint64_t rate, bool has_or
     add_reader(hosts, 2, "orders");
     network.bottlenecks().set_access(1, {rate});
     network.run_for(1s);
+    // Before a link is measured, chance decides whether a publisher gets 20 or 175 messages ahead.
+    for (int i = 0; i < 75; ++i) hosts.publish({0, "probe", 60s, 1, {}, 8000});
+    network.run_for(4s);
     std::vector<Hosts::Post> posts;
     if (has_orders) posts.push_back({0, "orders", 60s, 2});
     const auto publish = [&] {
