@@ -25,14 +25,17 @@ public:
     struct Lag {
         crypto::NodeId publisher;
         Instant since;
-        ChunkRef oldest;                 // of the batches that were sent since then
-        std::uint64_t added_before = 0;  // of that batch
-        std::uint64_t bytes = 0;         // the largest StoredBatch::bytes_since() at a sending
+        // Of the batches that were sent since then. The oldest may soon be evicted, so only the
+        // newest is named.
+        ChunkRef newest;
+        std::uint64_t newest_added_before = 0;
+        std::uint64_t oldest_added_before = 0;
+        std::uint64_t bytes = 0;  // the largest StoredBatch::bytes_since() at a sending
     };
 
     void note_sent(const StoredBatch& batch, Instant heard_at) {
-        const Lag sent{batch.header.publisher, heard_at, batch.ref(0), batch.added_before,
-                       batch.bytes_since()};
+        const Lag sent{batch.header.publisher, heard_at,           batch.ref(0),
+                       batch.added_before,     batch.added_before, batch.bytes_since()};
         const auto known = std::ranges::find(lags_, sent.publisher, &Lag::publisher);
         if (known == lags_.end()) {
             if (lags_.size() < kPublishersMax) lags_.push_back(sent);
@@ -40,9 +43,10 @@ public:
             *known = sent;
         } else {
             known->bytes = std::max(known->bytes, sent.bytes);
-            if (sent.added_before >= known->added_before) return;
-            known->oldest = sent.oldest;
-            known->added_before = sent.added_before;
+            known->oldest_added_before = std::min(known->oldest_added_before, batch.added_before);
+            if (batch.added_before <= known->newest_added_before) return;
+            known->newest = sent.newest;
+            known->newest_added_before = batch.added_before;
         }
     }
 

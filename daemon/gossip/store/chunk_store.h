@@ -30,7 +30,8 @@ inline std::uint8_t flow_of(const crypto::NodeId& publisher) {
 // own and nobody else's, and logs push out logs, not the same host's one order.
 //
 // The newest half of a publisher's share leaves last, whatever its topics. Neighbours and readers
-// may still be fetching it, and beside many topics a burst would otherwise push out itself.
+// may still be fetching it, and beside many topics a burst would otherwise push out itself. Only
+// very small topics outlast it.
 //
 // Shares are compared in steps of 1/64 of the store, so that few batches move their publisher in
 // the order. Of publishers in the same step the first to come loses first.

@@ -59,13 +59,16 @@ void Congestion::tell_of_lags(Link& link, Peer& peer, Instant now) {
     if (lags.empty() || !link.is_waited_for() || link.is_catching_up(now) ||
         link.silence(now) >= Link::kSlowAfter)
         return;
-    const bool is_stalled = link.is_stalled(now);
+    // Link::is_stalled() comes too late: a fast publisher fills a small store meanwhile.
+    const bool is_stalled = link.unacknowledged_for(now) >= LagMeter::kPeriod;
     for (const LagMeter::Lag& lag : lags) {
-        StoredBatch* const batch = store_.find(lag.oldest);
+        StoredBatch* const batch = store_.find(lag.newest);
         if (batch == nullptr) continue;
         // A neighbour that has stalled has taken nothing of what has come since either.
-        const std::uint64_t bytes = is_stalled ? batch->bytes_since() : lag.bytes;
-        if (bytes <= kLagMin || bytes <= store_.room_of(*batch) / 4) continue;
+        const std::uint64_t bytes =
+            is_stalled ? lag.newest_added_before - lag.oldest_added_before + batch->bytes_since()
+                       : lag.bytes;
+        if (bytes <= kLagMin || bytes <= store_.room_of(*batch) / 8) continue;
         peer.lag_notice_at = now + kLagInterval;
         // Only a narrow link has a rate at which to pace the publisher afterwards.
         const double share =
@@ -104,9 +107,9 @@ bool Congestion::tell_self(const Link& link, StoredBatch& batch, CongestionNotic
             return;
         if (other.is_leaf() && !(batch.is_whole() && filters_.wants(other, batch))) return;
         has_others = true;
-        has_faster |= !other.drain().is_narrow(now) ||
-                      other.drain().bytes_per_second() >
-                          kSharedRateSpread * link.drain().bytes_per_second();
+        has_faster |=
+            !other.drain().is_narrow(now) ||
+            other.drain().bytes_per_second() > kSharedRateSpread * link.drain().bytes_per_second();
     });
     if (has_others && !has_faster) notice.host = core_.self_id;
     throttle_.handle_notice(notice, notice.host, !has_faster, now);

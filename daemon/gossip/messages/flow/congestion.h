@@ -16,7 +16,7 @@ namespace hearsay::gossip {
 // Nobody is slowed down for a configured leaf, for what a neighbour catches up on after it was
 // offline, or for that neighbour while it begins to (Backpressure::is_excused).
 //
-// On any link, a publisher also gets notices while the neighbour is behind it by a quarter of its
+// On any link, a publisher also gets notices while the neighbour is behind it by an eighth of its
 // room in the store (LagMeter). The store spares the newest half, so the publisher waits before
 // anything that the neighbour lacks is evicted. A stall is no excuse for that, until Link::is_slow.
 //
