@@ -199,6 +199,9 @@ TEST_CASE("after a stop, order waits for a letter that a letter for others had o
 TEST_CASE("a restarted host that finds its network late waits for what it had", "[sim][programs]") {
     Hosts hosts(ethernet(2, base_seed()));
     Network& network = hosts.network();
+    // A route reaches a host without a reader only by chance.
+    hosts.add<ReadingProgram>(ReaderHistory{ReaderKind::plain, 1, {"orders"}});
+    network.run_for(1s);
     hosts.publish({0, "orders", 1h, 1, {}, 200'000});
     network.run_for(1s);
     network.stop_and_wait(1);
