@@ -386,7 +386,8 @@ class Scenarios(Hosts):
         self.assertFalse(program.has_reported_loss(), program.log)
 
     def test_gap_is_reported(self):
-        program = self.begin("t/*", config='[limits]\nstore = "8MiB"')
+        # C's driver follows under a name, whose backlog would take the whole burst if the disk keeps up.
+        program = self.begin("t/*", config='[limits]\nstore = "8MiB"\n[api]\nbacklog = "1MiB"')
         burst = self.publish(*(f"t/{number}" for number in range(60)), size=LARGE)
         got = list(iter(lambda: program.topics(1)[0], burst[-1]))
         self.assertLess(len(got), len(burst) - 1)
