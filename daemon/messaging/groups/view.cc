@@ -126,6 +126,7 @@ std::optional<Instant> GroupView::next_deadline() const {
 
 GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
     Change change{.has_changed = true};
+    const bool was_star = is_star_;
     const bool was_spoke = is_spoke();
     const std::vector<GroupMember> before = std::exchange(members_, std::move(members));
     id_ = id_of_view(members_);
@@ -145,9 +146,11 @@ GroupView::Change GroupView::adopt(std::vector<GroupMember> members) {
     is_spokesman_ = std::ranges::none_of(agreed_members_, [&](const GroupMember& member) {
         return member.id < self_ && contains(member.id);
     });
-    // Of what the last hub has done lately, only the holders are sure to have heard.
-    is_spokesman_ |= is_star_ && !before.empty() && before.front().id != coordinator() &&
-                     contains(self_) && is_holder(peers_.at(self_).member);
+    // Of what the last hub has done lately, only the holders are sure to have heard. When a star
+    // becomes a mesh, its hub may have failed without this host knowing yet.
+    const bool has_lost_hub =
+        is_star_ ? !before.empty() && before.front().id != coordinator() : was_star;
+    is_spokesman_ |= has_lost_hub && contains(self_) && is_holder(peers_.at(self_).member);
     for (const GroupMember& member : before) {
         if (contains(member.id)) continue;
         Peer& peer = peers_.at(member.id);

@@ -92,6 +92,25 @@ TEST_CASE("a spoke that replaces the hub a second time waits for new markers", "
     }
 }
 
+TEST_CASE("the holders tell all that has ended when a star becomes a mesh", "[sim][star]") {
+    // The hub has gone, or another member whose failure was noticed first.
+    const bool has_hub = GENERATE(false, true);
+    constexpr std::size_t kSmallest = host::GroupView::kMeshMax + 1;
+    constexpr std::uint8_t kSelf = 5;
+    host::GroupView view;
+    view.set_holders({{{kSelf}}});
+    Instant now(1h);
+    view.set_members(kSelf, members_between(1, kSmallest), now);
+    view.refresh(now);
+    view.refresh(now += host::GroupView::kAgreeMax);
+    REQUIRE(view.is_star());
+    view.set_members(
+        kSelf, has_hub ? members_between(1, kSmallest - 1) : members_between(2, kSmallest), now);
+    view.refresh(now + host::GroupView::kLinger);
+    REQUIRE(!view.is_star());
+    CHECK(view.is_spokesman());
+}
+
 TEST_CASE("each host of a star reports a job that has failed for good", "[sim][star]") {
     QueueHosts hosts(ethernet(kStarSize, base_seed()));
     hosts.create(0);
