@@ -201,7 +201,7 @@ void print_each(Visit& visit, const SubscribeOptions& options, const ListenLimit
     const bool is_piped = options.is_durable() && shrink_output_pipe();
     const auto confirm_printed = [&](Client& client) {
         if (std::fflush(stdout) != 0) throw Stop{kExitRefused, kCannotWrite};
-        if (is_piped && !printed.empty()) await_consumer(client);
+        if (is_piped && options.follows()) await_consumer(client);  // also for a gap
         for (const std::string& id : std::exchange(printed, {})) client.confirm(id);
     };
     const auto has_room = [&] {

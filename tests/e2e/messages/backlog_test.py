@@ -1,4 +1,5 @@
 """A durable subscription keeps on disk what it has not confirmed."""
+import select
 import shutil
 import signal
 import subprocess
@@ -8,7 +9,7 @@ import unittest
 from support.api import Refused
 from support.backlogs import SHORT_LIFETIME, BacklogCase, listed, publish_numbers
 from support.harness import key_of
-from support.waiting import eventually
+from support.waiting import PATIENCE, eventually
 
 
 class Backlog(BacklogCase):
@@ -103,6 +104,10 @@ class Backlog(BacklogCase):
             api.next_event("gap")
             api.call("confirm", gap=earlier)
             self.leave(a, api)
+            # Nor does a gap count that is left in a pipe.
+            with subprocess.Popen(a.command_line(*words, "--json"), stdout=subprocess.PIPE) as unread:
+                self.assertTrue(select.select([unread.stdout], [], [], PATIENCE)[0])
+                time.sleep(1.5)  # until its timeout has passed
             self.assertEqual([a.command(*words).returncode for _ in range(2)], [1, 0])
             a.stop()
             a.start()
