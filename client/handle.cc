@@ -281,7 +281,19 @@ hearsay_code hearsay_client::await_posted() {
         else
             return code;
     }
+    settle_posted_outcomes();
     return HEARSAY_OK;
+}
+
+// Confirmations that the end of a connection has cut off go to the next daemon.
+void hearsay_client::settle_posted_outcomes() {
+    if (!std::exchange(posted.has_outcomes, false) || !work) return;
+    for (const auto& [id, outcome] : work->owed_outcomes()) {
+        if (!work->request_of_outcome(id)) continue;  // it was answered with an earlier one
+        const hearsay_code code = settle_job(id, outcome, false);
+        if (code != HEARSAY_OK && code != HEARSAY_REFUSED)
+            return posted.note_failure(work->owed_outcomes().size());
+    }
 }
 
 hearsay_code hearsay_client::flush(std::size_t& failed) {
@@ -588,6 +600,7 @@ hearsay_code hearsay_client::settle_job(const std::string& id, const std::string
     if (is_posted && connection.fd() >= 0 && connection.is_ours() && listening_request == 0) {
         work->owe(id, outcome, send(outcome));
         posted.unanswered.emplace(last_id, 0);
+        posted.has_outcomes = true;
         return HEARSAY_OK;
     }
     if (!connection.is_ours() || !work->owe(id, outcome)) return ask_as_worker(outcome);

@@ -172,6 +172,7 @@ struct hearsay_client {
     hearsay_code post_request(std::string_view members, std::string_view payload);
     // Until the daemon has answered for all of them, or the connection has ended.
     hearsay_code await_posted();
+    void settle_posted_outcomes();
     hearsay_code flush(std::size_t& failed);
     hearsay_code receive_reply(std::uint64_t id, hearsay::client::Patience patience);
     void keep(hearsay::client::Frame&& frame);

@@ -719,7 +719,8 @@ int hearsay_is_job_cancelled(hearsay_client* handle, const char* job_id);
 hearsay_code hearsay_set_job_limit(hearsay_client* handle, uint32_t limit);
 /* hearsay_confirm() that returns when the confirmation is written, which is much faster with a
  * `limit` above 1. The worker does not learn whether the job was still its own. hearsay_flush(),
- * closing and exit() wait for the daemon. */
+ * closing and exit() wait for the daemon. For a queue they send again what a restart has cut off,
+ * or else count it as a failed post. */
 hearsay_code hearsay_post_confirm(hearsay_client* handle, const char* job_id);
 /* Hands a job back, to be offered again after `delay_ms`. `failed` not 0: it counts as an attempt,
  * and without a delay a queue backs off: a second, doubling up to an hour.

@@ -17,6 +17,7 @@ struct Posted {
     std::map<std::uint64_t, std::size_t> unanswered;
     std::size_t failed = 0;  // messages, since the last hearsay_flush()
     std::string refusal;     // of the first of those; empty: its connection ended
+    bool has_outcomes = false;  // a job's confirmation was posted since then
 
     // False: the request is another one.
     bool note_answer(std::uint64_t request, std::string_view line);

@@ -87,6 +87,13 @@ bool Work::owes_outcomes() const {
                                [](const auto& entry) { return !entry.second.outcome.empty(); });
 }
 
+std::map<std::string, std::string> Work::owed_outcomes() const {
+    std::map<std::string, std::string> outcomes;
+    for (const auto& [id, job] : jobs_)
+        if (!job.outcome.empty()) outcomes.emplace(id, job.outcome);
+    return outcomes;
+}
+
 void Work::note_event(std::string_view line) {
     if (!is_queue) return;
     const std::string event = text_at(line, "event");

@@ -51,6 +51,8 @@ public:
     // That id; nullopt: nothing is owed for this job.
     std::optional<std::uint64_t> request_of_outcome(const std::string& id) const;
     bool owes_outcomes() const;
+    // Returns them by the ids of their jobs.
+    std::map<std::string, std::string> owed_outcomes() const;
     // Each event of the worker's connection, as it arrives.
     void note_event(std::string_view line);
     bool is_cancelled(const std::string& id) const;

@@ -10,7 +10,7 @@ from support.documents import ROOT
 from support.harness import HEARSAYD
 from support.host import BUILD
 from support.python_client import hearsay
-from support.waiting import PATIENCE
+from support.waiting import PATIENCE, eventually
 
 os.environ["HEARSAYD"] = HEARSAYD
 import hearsay.testing as testing
@@ -29,7 +29,8 @@ class Posts(unittest.TestCase):
         self.client = self.enterContext(hearsay.Client(self.host.path))
 
     def start(self, scene):
-        process = self.enterContext(subprocess.Popen([self.program, scene], stdout=subprocess.PIPE, text=True,
+        process = self.enterContext(subprocess.Popen([self.program, scene], stdin=subprocess.PIPE,
+                                                     stdout=subprocess.PIPE, text=True,
                                                      env={**os.environ, "HEARSAY_SOCKET": self.host.path}))
         self.addCleanup(process.kill)
         return process
@@ -51,6 +52,16 @@ class Posts(unittest.TestCase):
         self.client.create_queue("q", keyed=True)
         self.assertEqual(self.said_by(self.start("jobs")), ["3 no_queue", "0 ok"])
         self.assertEqual(len(self.client.queue_jobs("q")), 6)
+
+    def test_posted_confirmation_reaches_the_daemon_that_was_restarted_meanwhile(self):
+        self.client.create_queue("q")
+        self.client.enqueue("q", "job")
+        worker = self.start("confirmation")
+        self.assertEqual(worker.stdout.readline(), "started\n")
+        self.host.stop()
+        self.host.start()
+        self.said_by(worker)
+        eventually(lambda: not self.client.queue_jobs("q"), "the job to be done")
 
     def test_posted_question_ends_under_its_id_if_answered_refused_cancelled_or_lost(self):
         self.client.answer("echo", lambda _: "")

@@ -80,10 +80,26 @@ static void questions(void) {
     }
 }
 
+/* The daemon is restarted while the job runs. */
+static void confirmation(void) {
+    hearsay_item job;
+    hearsay_set_reconnect(client, 1);
+    check(hearsay_join_queue(client, "q", NULL, 0, NULL));
+    do check(hearsay_next(client, &job, -1));
+    while (job.kind != HEARSAY_MESSAGE);
+    puts("started");
+    fflush(stdout);
+    getchar();
+    check(hearsay_post_confirm(client, job.id));
+}
+
 int main(int count, char** words) {
     const char* const scene = words[count - 1];
     client = hearsay_new();
     check(hearsay_connect(client, NULL));
-    (strcmp(scene, "order") == 0 ? order : strcmp(scene, "jobs") == 0 ? jobs : questions)();
+    if (strcmp(scene, "order") == 0) order();
+    if (strcmp(scene, "jobs") == 0) jobs();
+    if (strcmp(scene, "questions") == 0) questions();
+    if (strcmp(scene, "confirmation") == 0) confirmation();
     return 0;
 }
