@@ -1,4 +1,5 @@
 """What a load costs the daemons of a system, without what connecting and warming up cost."""
+import contextlib
 import dataclasses
 import pathlib
 import time
@@ -9,8 +10,11 @@ CALM_SECONDS = 0.2  # for the copies and acknowledgements that follow the last w
 
 
 def processor_seconds(pids):
-    tasks = [task for pid in pids for task in pathlib.Path(f"/proc/{pid}/task").iterdir()]
-    return sum(int((task / "schedstat").read_text().split()[0]) for task in tasks) / 1e9
+    nanoseconds = 0
+    for task in [task for pid in pids for task in pathlib.Path(f"/proc/{pid}/task").iterdir()]:
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):  # the thread has just ended
+            nanoseconds += int((task / "schedstat").read_text().split()[0])
+    return nanoseconds / 1e9
 
 
 @dataclasses.dataclass
