@@ -77,6 +77,19 @@ TEST_CASE("bursts into a full store wait for a slow host", "[sim][programs][full
     stores.check_complete(stores.fast, 1s);
 }
 
+// Readers wait for the end of a publisher's last run, for longer than these bursts take.
+TEST_CASE("bursts of a publisher that has just started are not evicted while they are held back",
+          "[sim][programs][full_store]") {
+    const std::size_t size = GENERATE(8000U, 1'000'000U);
+    CAPTURE(size);
+    FullStores stores;
+    stores.network.stop_and_wait(0);
+    stores.network.restart(0);
+    stores.network.run_for(200ms);
+    stores.publish_bursts(size);
+    stores.check_complete(stores.fast, 5s);
+}
+
 TEST_CASE("bursts into a full store do not wait long for a host that has stopped",
           "[sim][programs][full_store]") {
     const std::size_t size = GENERATE(8000U, 1'000'000U);

@@ -251,7 +251,9 @@ void PublisherOrder::hold(const StreamKey& key, Held held, Duration youth, Insta
         held_bytes_ += stored->byte_count;
     }
     wait_until(key, added->second, now + kPatience, now);
-    if (queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
+    // A burst can fill the store before any patience ends, and the store spares only half of it.
+    const bool is_crowded = held_bytes_ > core_.config.limits.store / 3;
+    if (is_crowded || queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
         give_up_before(key, queue.begin()->first, now);
 }
 

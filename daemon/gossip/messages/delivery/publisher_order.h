@@ -21,9 +21,9 @@ namespace hearsay::gossip {
 // on when it comes (LateBatches). A batch that would expire while it is held is passed on ahead of
 // the others, which go on waiting: their readers may not read its topic at all.
 //
-// Bounds: kHeldMax batches are held of a stream and kHeldInAllMax of all, names only; beyond, the
-// publisher of the newcomer no longer waits for what it lacks first. Whoever leaves gaps to fill
-// this table disorders its own messages.
+// Bounds: kHeldMax batches are held of a stream, and of all kHeldInAllMax or a third of the store;
+// beyond, the publisher of the newcomer no longer waits for what it lacks first. Whoever leaves
+// gaps to fill this table disorders its own messages.
 class PublisherOrder {
 public:
     static constexpr Duration kPatience = std::chrono::seconds(5);
