@@ -6,6 +6,7 @@ have a seed. HEARSAY_BENCH_HOSTS sets the number of hosts, HEARSAY_BENCH_ROUNDS 
 HEARSAY_BENCH_CASES=hearsay leaves Serf out."""
 import concurrent.futures
 import os
+import signal
 import time
 
 from lan import Lan, address_of, alive_at, row
@@ -22,11 +23,15 @@ PAUSE = 0.25
 
 
 def start(hosts):
-    """One after the other, spread over the time; how long it took."""
+    """One after the other, spread over the time; how long it took. On a busy machine it takes long to make a process,
+    so all are made first, and stopped at once."""
+    for host in hosts:
+        host.start()
+        host.process.send_signal(signal.SIGSTOP)
     started = time.monotonic()
     for number, host in enumerate(hosts):
         time.sleep(max(0, started + 0.9 * START_SECONDS * number / HOSTS - time.monotonic()))
-        host.start()
+        host.process.send_signal(signal.SIGCONT)
     return time.monotonic() - started
 
 
