@@ -66,6 +66,23 @@ TEST_CASE("hosts that are all late fail nobody, and find a crash as quickly once
     CHECK(time_to_detect(network, 5) <= 2100ms);
 }
 
+// On a shared machine the host with the most work starves, while those that sleep stay punctual.
+TEST_CASE("a host that starves while a crowd starts is not failed by punctual ones",
+          "[sim][liveness][start]") {
+    Network network({.nodes = 120,
+                     .seed = base_seed(),
+                     .topology = Topology::beacons,
+                     .start_spread = 3s,
+                     .invariants_every = 10'007});
+    REQUIRE(network.run_until([&] { return network.members_agree(); }, 2s));
+    network.pause(7);
+    network.run_for(4s);
+    network.resume(7);
+    network.run_for(15s);
+    CHECK(network.false_failures({}) == 0);
+    CHECK(time_to_detect(network, 5) <= 2100ms);
+}
+
 TEST_CASE("hosts that stay late still find a crash", "[sim][liveness][start]") {
     Network network({.nodes = 12, .seed = base_seed()});
     REQUIRE(network.run_until([&] { return network.members_agree(); }, 10s));

@@ -308,6 +308,8 @@ void Engine::Parts::settle(Now now) {
     handle_closed(now.monotonic);
     for (std::size_t i = membership.take_departures(); i > 0; --i)
         sweep.handle_departure(now.monotonic);
+    if (const std::size_t count = membership.take_signs_of_life(); count > 0)
+        health.note_presences(count, membership.alive_count(), now.monotonic);
     for (const crypto::NodeId& id : membership.take_news())
         learn_addresses(id, now.monotonic);
     for (const Whereabouts& reaped : membership.take_reaped()) overlay.handle_reaped(reaped);

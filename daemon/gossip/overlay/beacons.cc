@@ -151,14 +151,14 @@ bool Beacons::has_place_to_send() const {
 
 void Beacons::handle_timeout(Now now, const Members& members) {
     if (!has_place_to_send() || next_at_ > now.monotonic) return;
-    const Crowds crowds = count_crowds(members);
+    const Crowds crowds = count_crowds(members, now.monotonic);
     send(now.wall, crowds);
     const Duration next = pause(now.monotonic, crowds);
     ++sent_;
     next_at_ = now.monotonic + core_.random.between(next * 8 / 10, next * 12 / 10);
 }
 
-Beacons::Crowds Beacons::count_crowds(const Members& members) const {
+Beacons::Crowds Beacons::count_crowds(const Members& members, Instant now) const {
     Crowds crowds;
     for (const auto& [id, member] : members) {
         if (member.is_gone()) continue;
@@ -170,6 +170,13 @@ Beacons::Crowds Beacons::count_crowds(const Members& members) const {
             break;
         }
     }
+    // Hosts that start together hear each other's beacons long before they know the members.
+    Crowds heard;
+    for (const auto& [id, one] : newest_)
+        if (const Interface* const interface = interface_of(one.at);
+            interface != nullptr && now - one.last <= kSilence)
+            ++heard[interface->index];
+    for (const auto& [index, count] : heard) crowds[index] = std::max(crowds[index], count);
     return crowds;
 }
 

@@ -24,7 +24,7 @@ namespace hearsay::gossip {
 // other by one of them only still do, and everybody is sent half.
 //
 // Each beacon wakes every host of its LAN. So the quick ones that follow the first are left out on
-// a LAN where this host already knows more than kNodesAtInterval members.
+// a LAN where this host already knows or has heard more than kNodesAtInterval others.
 class Beacons {
 public:
     static constexpr double kRate = 200;
@@ -79,9 +79,9 @@ private:
 
     bool is_ours(const wire::Beacon& beacon, const Endpoint& from, Instant now);
     void note(const wire::Beacon& beacon, const Endpoint& at, std::uint32_t interface, Instant now);
-    // How many living members have an address on each interface, by its index.
+    // How many living members or senders of beacons each interface has, by its index.
     using Crowds = std::map<std::uint32_t, std::int64_t>;
-    Crowds count_crowds(const Members& members) const;
+    Crowds count_crowds(const Members& members, Instant now) const;
     void send(WallTime wall, const Crowds& crowds);
     bool is_turn_of(const Interface& interface, const Crowds& crowds) const;
     bool has_place_to_send() const;

@@ -112,6 +112,7 @@ bool Membership::accept_presence(const Record& record, Now now) {
     take_presence(*member, record, std::move(*presence));
     const bool is_back = refutes && (!was_known || member->state == MemberState::failed ||
                                      member->state == MemberState::left);
+    if (is_back || (refutes && member->state == MemberState::suspect)) ++signs_of_life_;
     if (refutes) accusations_.accept_refutation(*member, now.monotonic);
     set_state(*member, refutes ? MemberState::alive : member->state, now.monotonic);
     if (is_back || is_changed) news_.push_back(id);

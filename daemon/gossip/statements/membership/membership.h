@@ -106,6 +106,8 @@ public:
     std::vector<crypto::NodeId> take_news() { return std::exchange(news_, {}); }
     // Members that have failed, left or restarted since the last call.
     std::size_t take_departures() { return std::exchange(departures_, 0); }
+    // Presences since the last call by which a member has joined or refuted an accusation.
+    std::size_t take_signs_of_life() { return std::exchange(signs_of_life_, 0); }
     // Members that have expired, but for the forgotten.
     std::vector<Whereabouts> take_reaped() { return std::exchange(reaped_, {}); }
     Publications take_publications() { return std::exchange(publications_, {}); }
@@ -166,6 +168,7 @@ private:
     std::size_t alive_others_ = 0;
     MemberSums living_;
     std::size_t departures_ = 0;
+    std::size_t signs_of_life_ = 0;
     std::size_t failed_count_ = 0;
     std::size_t linked_count_ = 0;
     std::optional<Instant> alone_at_;  // no link was left, and for how long that is borne

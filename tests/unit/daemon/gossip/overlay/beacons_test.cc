@@ -269,6 +269,21 @@ TEST_CASE("who hears many sends more rarely, and again as before when they are g
     CHECK((alone >= 4s && alone <= 6'010ms));
 }
 
+TEST_CASE("a host that starts among many leaves out its quick beacons", "[beacon]") {
+    const auto count_sent_beside = [](unsigned others) {
+        Scene scene;
+        for (unsigned i = 0; i < others; ++i) scene.hears(7 + i, beacon_of(7 + i, kWallMs));
+        std::size_t count = 0;
+        for (Duration now = 0s; now < 6s; now += 10ms) {
+            scene.beacons.handle_timeout(after(now));
+            count += scene.ground.take().sent.size();
+        }
+        return count;
+    };
+    CHECK(count_sent_beside(Beacons::kNodesAtInterval) == 5);
+    CHECK(count_sent_beside(Beacons::kNodesAtInterval + 1) == 1);
+}
+
 TEST_CASE("after the first beacons IPv4 and IPv6 take turns, where an interface has both",
           "[beacon]") {
     Scene scene;
