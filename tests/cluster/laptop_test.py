@@ -93,14 +93,24 @@ def leave_vpn(lab, lan_metric):
     lab.limit_bandwidth(router, "eth1", 2)
     server, laptop = start(lab, "server", "laptop")
     eventually(lambda: are_linked(server, laptop), "a link")
+
+    def count():
+        return (lab.bytes_sent(place, "wg0") + lab.bytes_sent(router, "eth1"),
+                sum(counters(host)["path_probes_sent"] for host in (server, laptop)))
+
+    def measure_vpn():
+        """Its bytes in one second, as a list. That is empty if the paths were compared meanwhile."""
+        before = count()
+        time.sleep(1)
+        after = count()
+        return [after[0] - before[0]] if after[1] == before[1] else []
+
     there, back = Reader(server, "there"), Reader(laptop, "back")
     with Publisher(laptop, "there", rate=20, size=1000) as up, Publisher(server, "back", rate=20, size=1000) as down:
         add_interface(lab, place, "eth0", "10.1.0.2/24", "10.1.0.0/24", lan_metric)
         await_interface(laptop, "eth0")
         time.sleep(2)
-        before = lab.bytes_sent(place, "wg0") + lab.bytes_sent(router, "eth1")
-        time.sleep(1)
-        assert lab.bytes_sent(place, "wg0") + lab.bytes_sent(router, "eth1") - before < 5000
+        assert eventually(measure_vpn, "a second without probes")[0] < 5000
         set_cable(lab, "down")
         await_interface(laptop, "wg0", 3)
     assert is_exactly_once(found := account((up, [there]), (down, [back]))), found
