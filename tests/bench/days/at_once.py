@@ -61,6 +61,8 @@ def measure(system, hosts, count_alive):
 def run_hearsay(lan):
     found = measure("hearsay", lan.hosts, alive_at)
     found["false_failures"] = sum(host.log.count(" has failed") for host in lan.hosts)
+    if found["known_after"] is None:
+        return found  # such hosts may not answer
     counters = [host.ask(op="status")["counters"] for host in lan.hosts]
     for name in ("links_opened", "batches_verified", "datagrams_received"):
         found[f"{name}_per_host"] = sum(each[name] for each in counters) / HOSTS
@@ -84,6 +86,8 @@ def run(lab, _):
     for system in ([run_hearsay, run_serf] if has_serf else [run_hearsay]) * ROUNDS:
         lan = Lan(lab, f"m{len(rows)}", HOSTS)
         rows.append(system(lan))
+        print(f"  {rows[-1]['system']}: all known after {rows[-1]['known_after']} s, "
+              f"{rows[-1]['false_failures']} false failures", flush=True)
         lan.remove()
     return rows
 
