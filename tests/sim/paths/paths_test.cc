@@ -246,7 +246,7 @@ TEST_CASE("a laptop's links follow its cable, though the servers have one addres
     CHECK(network.run_until([&] { return network.all_complete(); }, 5s));
     CHECK(events_of(network, gossip::EventKind::link_lost) == 0);
     CHECK(events_of(network, gossip::EventKind::member_suspected) == 0);
-    CHECK(events_of(network, gossip::EventKind::link_moved) == 2 * 2 * 4);
+    CHECK(events_of(network, gossip::EventKind::link_moved) == std::size_t{2} * 2 * 4);
 }
 
 TEST_CASE("a host whose first route is dead dials by its other interface in that subnet",

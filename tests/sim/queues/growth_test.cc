@@ -20,7 +20,7 @@ Fleet::Cost cost_of_jobs(Sharing sharing, std::size_t size, Duration time) {
     // At least one of four bystanders is no holder.
     Fleet fleet(sharing, size, 1, 4);
     fleet.start_workers();
-    const Fleet::Cost cost = fleet.cost_of_jobs(time);
+    Fleet::Cost cost = fleet.cost_of_jobs(time);
     show(std::to_string(time / 100ms) + " jobs of a " +
              (sharing == Sharing::queue ? "queue" : "group"),
          size, cost);
@@ -36,7 +36,7 @@ TEST_CASE("a job of a queue costs about as much among 64 hosts as among 8", "[si
     const Fleet::Cost many = cost_of_jobs(Sharing::queue, 64, time);
     CHECK(many.bytes <= 2 * few.bytes);
     // A bystander verifies only those values, of which the time can span two of each holder.
-    CHECK(std::ranges::min(std::span(many.verified).subspan(64)) <= 2 * 3);
+    CHECK(std::ranges::min(std::span(many.verified).subspan(64)) <= 6);
 }
 
 // The job, its grant and its confirmation are flooded, and no claim is. The tenth more is measured.

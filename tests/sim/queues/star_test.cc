@@ -8,8 +8,9 @@ constexpr std::size_t kStarSize = host::GroupView::kMeshMax + 2;
 
 std::vector<host::GroupMember> members_between(std::uint8_t first, std::size_t last) {
     std::vector<host::GroupMember> members;
-    for (std::uint8_t id = first; id <= last; ++id)
-        members.push_back({.host = {{id}}, .id = id, .takes_star = true});
+    for (std::size_t id = first; id <= last; ++id)
+        members.push_back(
+            {.host = {{static_cast<std::uint8_t>(id)}}, .id = id, .takes_star = true});
     return members;
 }
 
