@@ -280,8 +280,8 @@ TEST_CASE("a host that starts among many leaves out its quick beacons", "[beacon
         }
         return count;
     };
-    CHECK(count_sent_beside(Beacons::kNodesAtInterval) == 5);
-    CHECK(count_sent_beside(Beacons::kNodesAtInterval + 1) == 1);
+    CHECK(count_sent_beside(8) == 5);
+    CHECK(count_sent_beside(9) == 1);
 }
 
 TEST_CASE("after the first beacons IPv4 and IPv6 take turns, where an interface has both",
