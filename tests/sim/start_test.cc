@@ -46,6 +46,27 @@ TEST_CASE("hosts that find each other by beacon open few links, however many sta
     CHECK(network.false_failures({}) == 0);
 }
 
+// On a shared machine beacons arrive long before the news of their senders does.
+TEST_CASE("late hosts that start together open few links", "[sim][liveness][start]") {
+    constexpr std::size_t kNodes = 100;
+    Network network({.nodes = kNodes,
+                     .seed = base_seed(),
+                     .topology = Topology::beacons,
+                     .start_spread = 1ms,
+                     .invariants_every = 10'007});
+    for (std::size_t node = 0; node < kNodes; ++node) network.kill(node, Stop::crash_state_lost);
+    const Instant end = network.time() + 20s;
+    for (std::size_t node = 0; node < kNodes; ++node)
+        network.at(1s + static_cast<int>(node) * 30ms, [&, node] {
+            network.restart(node);
+            network.at(5ms, [&, node] { starve(network, node, 1500ms, end); });
+        });
+    network.run_for(20s);
+    CHECK(network.run_until([&] { return network.members_agree(); }, 5s));
+    CHECK(network.counter_sum(gossip::Counter::links_opened) <= 16 * kNodes);
+    CHECK(network.false_failures({}) == 0);
+}
+
 TEST_CASE("hosts that are all late fail nobody, and find a crash as quickly once they are not",
           "[sim][liveness][start]") {
     constexpr std::size_t kNodes = 64;

@@ -36,6 +36,7 @@ Overlay::Overlay(Core& core, Links& links, Membership& membership, Handshakes& h
 
 bool Overlay::is_small() const {
     return !links_.acts_as_leaf() && membership_.alive_count() <= kEveryoneMax &&
+           unknown_heard_ <= kEveryoneMax &&
            candidates_.size() - hint_count_ - further_count_ <= 4 * kEveryoneMax;
 }
 
@@ -120,6 +121,15 @@ void Overlay::add_hint(const Endpoint& at, const crypto::NodeId& named, Instant 
     add(at, LearntFrom::beacon, std::nullopt, from);
     if (const auto found = candidates_.find(at); found != candidates_.end())
         found->second.named = named;
+    count_unknown_heard(from);
+}
+
+// Only is_small() needs the count, so a large network does not pay for it.
+void Overlay::count_unknown_heard(Instant now) {
+    unknown_heard_ = 0;
+    if (beacons_ == nullptr || membership_.alive_count() > kEveryoneMax) return;
+    for (const HeardSnapshot& heard : beacons_->heard(now))
+        unknown_heard_ += membership_.find(heard.id) == nullptr ? 1U : 0U;
 }
 
 void Overlay::add_member(const crypto::NodeId& id, Instant now) {
@@ -360,7 +370,7 @@ bool Overlay::may_follow_hint(const Endpoint& at, Instant now) {
     std::erase_if(hinted_, [&](const auto& entry) { return entry.second <= now; });
     if (hinted_.size() >= kHintedMax) return false;
     if (!hinted_.try_emplace(at.with_port(0), now + kHintPause).second) return false;
-    hints_paid_at_ = std::max(hints_paid_at_, now) + kHintInterval;
+    hints_paid_at_ = std::max(hints_paid_at_, now) + kHintInterval + 2 * core_.grace;
     return true;
 }
 
@@ -498,6 +508,7 @@ void Overlay::tend(Now now) {
     std::erase_if(turned_away_, [&](const auto& entry) {
         return now.monotonic - entry.second.last > 2 * kFullTime;
     });
+    count_unknown_heard(now.monotonic);
     if (links_.acts_as_leaf()) return tend_hubs(now);
     if (is_small()) return core_.is_leaf() ? choose(now.monotonic) : void();
     find_dependents();

@@ -48,7 +48,9 @@ namespace hearsay::gossip {
 // own signed presence, a beacon (a hint: it may be a spoofed one, so its address gets a single
 // HELLO per kHintPause, however many beacons name it). Hosts that start together hear each other
 // before they know any member, and one link would tell them of all. So kHintBurst hints are
-// followed at once, and then one in each kHintInterval. Failed dials back off up to kBackoffMax.
+// followed at once, and then one in each kHintInterval. The interval grows with Core::grace, since
+// news of members travels slowly among late hosts, and each dial of a new address costs the whole
+// LAN a broadcast. Failed dials back off up to kBackoffMax.
 // While this node has a link, a place that no person has named and whose owner is not alive is
 // given up after kLostAfter. A few of those are dialled in turn for ever (LostPlaces).
 //
@@ -148,7 +150,8 @@ public:
     void note_reached(const crypto::NodeId& id, const Endpoint& at);
     // It has no room for us: not chosen for kFullTime.
     void note_full(const crypto::NodeId& id, Instant now);
-    // Rule 1 holds. A node that has just started knows nobody but may remember a thousand.
+    // Rule 1 holds. A node that has just started knows nobody, but may remember a thousand or hear
+    // their beacons.
     bool is_small() const;
     // The neighbour comes from an address that it does not know as its own.
     bool is_behind_nat(const Link& link) const;
@@ -219,6 +222,7 @@ private:
     bool is_owner_alive(const Candidate& candidate) const;
     bool is_spent(const Candidate& candidate) const;
     bool has_no_room(const crypto::NodeId& id, Instant now) const;
+    void count_unknown_heard(Instant now);
     bool may_follow_hint(const Endpoint& at, Instant now);
     void schedule(const Endpoint& at, Candidate& candidate, Instant next_try);
     void forget_worst_candidate();
@@ -275,6 +279,7 @@ private:
     Instant dial_lost_at_;
     std::map<Endpoint, Instant> hinted_;  // addresses that had a HELLO for a hint, until when
     Instant hints_paid_at_;               // each that is followed adds kHintInterval
+    std::size_t unknown_heard_ = 0;       // senders of beacons that are not members yet
     std::map<crypto::NodeId, Instant> full_;
     struct Turned {
         Instant first;
