@@ -283,10 +283,17 @@ void Engine::require_signed_questions(bool is_required) {
 
 bool Engine::look_back(std::span<const std::string> patterns, const ReplayStart& start, Now now) {
     parts_->is_due_now |= parts_->route_table.is_in_use(now.monotonic);
-    const bool has_gap = parts_->route_fetcher.look_back(patterns, start, now.monotonic);
+    Deliveries& history = parts_->deliverer.history();
+    std::optional<Instant> left_at;
+    if (start.after)
+        left_at = history.arrival_of(start.after->uid);
+    else if (start.is_resuming)
+        left_at = now.monotonic - start.since.value_or(Duration{});
+    bool has_gap = parts_->route_fetcher.look_back(patterns, start, left_at, now.monotonic);
+    if (left_at) has_gap |= parts_->gaps.ask_for_spared(*left_at, now.monotonic);
     if (start.in_order) {
         parts_->auto_leaf.add_readers(patterns, now.monotonic);
-        parts_->deliverer.history().look_back(now.monotonic);
+        history.look_back(now.monotonic);
     }
     return has_gap;
 }
@@ -362,7 +369,7 @@ Cut Engine::lower_cut(const ReplayStart& from, bool is_shared, Now now) const {
 
 bool Engine::close_start(Start& start, Now now) const {
     return gossip::close_start(start, parts_->core, parts_->links, parts_->streams.progress(),
-                               parts_->kept.shelf(), now);
+                               parts_->kept.shelf(), is_looking_back(), now);
 }
 
 Duration Engine::age_of(WallTime date, Now now) const {
@@ -697,7 +704,7 @@ Bytes Engine::save_progress(ByteView saved, Now now) const {
 Engine::SavedDeliveries Engine::save_deliveries(ByteView saved, Now now) const {
     PastDeliveries past = parts_->deliverer.history().save(now);
     past.epoch = parts_->core.epoch;
-    past.route_topics = encode_route_topics(parts_->streams.progress());
+    past.unsent = encode_unsent(parts_->streams.progress(), now);
     SavedDeliveries files{encode_deliveries(past, saved), {}};
     files.topics = encode_delivered_topics(past, files.names);
     return files;

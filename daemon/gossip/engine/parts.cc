@@ -231,6 +231,8 @@ void Engine::Parts::handle_timeout(Now now) {
 }
 
 void Engine::Parts::follow_mode(Now now) {
+    if (links.size() > 0 && route_table.is_in_use(now.monotonic))
+        membership.own().set_clock_skewed(gossip::is_clock_skewed(core, links), now.monotonic);
     const std::string_view why = auto_leaf.handle_timeout(now.monotonic);
     if (why.empty()) return;
     handshakes.reset();  // they say the old mode

@@ -60,7 +60,7 @@ void PreviousRun::restore(ByteView saved, const Engine::SavedDeliveries& deliver
     const auto state = decode_state(saved);
     auto past = state ? decode_deliveries(deliveries.names, saved) : std::nullopt;
     if (past) decode_delivered_topics(deliveries.topics, deliveries.names, *past);
-    if (past) restore_route_topics(streams_.progress(), past->route_topics);
+    if (past) restore_unsent(streams_.progress(), past->unsent, now);
     deliverer_.history().restore_kept(past.value_or(PastDeliveries{}), now);
     if (past)
         deliverer_.history().restore(*past, has_others(*past, *state, core_.self_id), now);

@@ -117,8 +117,8 @@ Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries) {
             writer.u32(pattern.end);
         }
     }
-    writer.u32(static_cast<std::uint32_t>(past.route_topics.size()));
-    writer.bytes(past.route_topics);
+    writer.u32(static_cast<std::uint32_t>(past.unsent.size()));
+    writer.bytes(past.unsent);
     writer.u32(static_cast<std::uint32_t>(past.held.size()));
     for (const PastDeliveries::Held& held : past.held) {
         write_stream_key(writer, held.stream);
@@ -141,7 +141,7 @@ void decode_delivered_topics(ByteView bytes, ByteView deliveries, PastDeliveries
         if (reader->ok()) batch.topics = std::move(patterns);
     }
     const ByteView routes = reader->bytes(reader->u32());
-    past.route_topics.assign(routes.begin(), routes.end());
+    past.unsent.assign(routes.begin(), routes.end());
     for (std::uint32_t left = reader->u32(); left > 0 && reader->ok(); --left) {
         const StreamKey stream = read_stream_key(*reader);
         past.held.push_back({stream, read_batch_place(*reader, stream.epoch), reader->u64()});

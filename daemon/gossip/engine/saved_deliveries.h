@@ -24,7 +24,7 @@ std::optional<PastDeliveries> decode_deliveries(ByteView bytes, ByteView state);
 //     magic | hash of that file[32] | for each batch: count u8 | patterns | routes | held
 //     | late | hash[32]
 //     pattern: size u8 | text | end u32
-//     routes: size u32 | see encode_route_topics()
+//     routes: size u32 | see encode_unsent()
 //     held: count u32 | for each: publisher[32] | epoch u64 | write_batch_place() | passed u64
 //     late: see LateBatches::save(). A stored file may end before these three
 Bytes encode_delivered_topics(const PastDeliveries& past, ByteView deliveries);

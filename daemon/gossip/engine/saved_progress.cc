@@ -53,25 +53,43 @@ void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now no
     }
 }
 
-Bytes encode_route_topics(const Progress& progress) {
+Bytes encode_unsent(const Progress& progress, Now now) {
     Bytes out;
     ByteWriter writer(out);
+    const auto write = [&](const Checkpoint& checkpoint) {
+        const Bytes record = encode_checkpoint(checkpoint);
+        writer.u16(static_cast<std::uint16_t>(record.size()));
+        writer.bytes(record);
+    };
     for (const auto* each = progress.changed_after(0); each != nullptr;
          each = progress.changed_after(each->second.changed)) {
         const auto& [key, entry] = *each;
-        if (wire::route_of(key.epoch) == 0) continue;
-        const Bytes checkpoint = encode_checkpoint({key, 0, 0, entry.topics.part({1, entry.head})});
-        writer.u16(static_cast<std::uint16_t>(checkpoint.size()));
-        writer.bytes(checkpoint);
+        if (wire::route_of(key.epoch) != 0) {
+            write({key, 0, 0, entry.topics.part({1, entry.head})});
+            continue;
+        }
+        // The time is rounded up, since one that is too early would hide a gap.
+        for (const auto& [number, at] : entry.spared) {
+            const std::uint64_t at_ms =
+                now.wall.ms - std::min(now.wall.ms, whole_ms(now.monotonic - at));
+            write({key, static_cast<std::uint32_t>(at_ms / 1000 + 1), number});
+        }
     }
     return out;
 }
 
-void restore_route_topics(Progress& progress, ByteView bytes) {
-    for (ByteReader reader(bytes); reader.ok() && !reader.at_end();)
-        if (const auto checkpoint = decode_checkpoint(reader.bytes(reader.u16())))
-            if (StreamTopics* const topics = progress.topics_of(checkpoint->stream))
-                topics->merge(checkpoint->topics);
+void restore_unsent(Progress& progress, ByteView bytes, Now now) {
+    for (ByteReader reader(bytes); reader.ok() && !reader.at_end();) {
+        const auto record = decode_checkpoint(reader.bytes(reader.u16()));
+        StreamTopics* const topics = record ? progress.topics_of(record->stream) : nullptr;
+        if (topics == nullptr) continue;
+        topics->merge(record->topics);
+        if (record->inquiry == 0) continue;
+        const std::chrono::milliseconds age(
+            now.wall.ms - std::min(now.wall.ms, std::uint64_t{record->inquiry} * 1000));
+        progress.note_spared(record->stream, {record->old_to + 1, record->old_to},
+                             now.monotonic - age);
+    }
 }
 
 }  // namespace hearsay::gossip

@@ -11,10 +11,14 @@ Bytes encode_progress(const Progress& progress, ByteView state, Now now);
 // Damaged bytes, and those of another stop, restore nothing.
 void restore_progress(Progress& progress, ByteView bytes, ByteView state, Now now);
 
-// Which numbers of routes had which topics. Without that, a route that has ended could be a gap for
-// any reader that resumes. For each route: size u16 | a checkpoint (delivery_frames.h)
-Bytes encode_route_topics(const Progress& progress);
+// What readers that resume have to know of the numbers that this host was not sent. Each record is
+// size u16 | a checkpoint (delivery_frames.h).
+//   - A route's says which numbers had which topics. Without that, a route that has ended could be
+//     a gap for any such reader.
+//   - A flooded stream has one for each of Progress::Entry::spared. `old_to` is the number, and
+//     `inquiry` its Unix time in seconds.
+Bytes encode_unsent(const Progress& progress, Now now);
 // After restore_progress().
-void restore_route_topics(Progress& progress, ByteView bytes);
+void restore_unsent(Progress& progress, ByteView bytes, Now now);
 
 }  // namespace hearsay::gossip

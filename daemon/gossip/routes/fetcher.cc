@@ -61,18 +61,16 @@ Gaps::RouteSearch RouteFetcher::search_of(const StreamKey& key) const {
 // ---- what is wanted -----------------------------------------------------------------------------
 
 bool RouteFetcher::look_back(std::span<const std::string> patterns, const ReplayStart& start,
-                             Instant now) {
-    const auto arrived = start.after ? deliveries_.arrival_of(start.after->uid) : std::nullopt;
+                             std::optional<Instant> left_at, Instant now) {
     const Duration age = start.since.value_or(start.after ? kLookBackMax : Duration{});
-    const Instant began = arrived.value_or(now - age);
+    const Instant began = left_at.value_or(now - age);
     Demand demand{began, now};
-    if (arrived || (start.is_resuming && !start.after))
-        demand.owed_since = demand.resumed_since = began;
+    if (left_at) demand.owed_since = demand.resumed_since = began;
     bool is_more = false;
     Instant oldest = began;
     for (const std::string& pattern : patterns) {
         // What was published before its last message may not have been within reach yet.
-        Demand whole = arrived ? wants_.former_demand(pattern, *arrived) : Demand{};
+        Demand whole = left_at && start.after ? wants_.former_demand(pattern, began) : Demand{};
         whole.add(demand);
         is_more |= wants_.add(pattern, whole, now);
         oldest = std::min(oldest, whole.since);

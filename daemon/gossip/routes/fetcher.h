@@ -47,7 +47,9 @@ public:
     // After a restart: what was delivered before is fetched again, as neighbours bring the rest.
     void begin(Now now);
     // See Engine.
-    bool look_back(std::span<const std::string> patterns, const ReplayStart& start, Instant now);
+    // `left_at`: if the reader goes on where it was, when that was.
+    bool look_back(std::span<const std::string> patterns, const ReplayStart& start,
+                   std::optional<Instant> left_at, Instant now);
     bool is_looking_back() const { return looking_back_ > 0; }
     Gaps::RouteSearch search_of(const StreamKey& key) const;
 

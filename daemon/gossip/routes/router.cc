@@ -143,7 +143,8 @@ bool Router::choose_holders(Route& route, Instant now) {
     const auto is_fit = [&](const crypto::NodeId& id) {
         const RouteTable::Host* const host = table_.find(id);
         return host != nullptr && host->interest != nullptr && !host->is_leaf &&
-               !carrier_.is_shunned(id, now) && carrier_.reaches(id, now);
+               !host->has_skewed_clock && !carrier_.is_shunned(id, now) &&
+               carrier_.reaches(id, now);
     };
     std::erase_if(route.holders, std::not_fn(is_fit));
     if (route.holders.size() == needed) return true;

@@ -54,6 +54,7 @@ void RouteTable::look_at_hosts(bool has_new_interest, Instant now) {
         const bool is_leaf = member.has_flag(wire::kFlagLeaf);
         hosts_.push_back({id, member.epoch, is_leaf,
                           !is_leaf || member.has_feature(kFeatureIsAutoLeaf),
+                          member.has_feature(kFeatureHasSkewedClock),
                           interest == interests_.end() ? nullptr : &interest->second});
     }
     std::ranges::sort(hosts_, {}, &Host::id);
@@ -86,7 +87,7 @@ std::vector<crypto::NodeId> RouteTable::holders_for(const crypto::NodeId& publis
     };
     if (!core_.is_leaf()) add(core_.self_id);
     for (const Host& host : hosts_)
-        if (!host.is_leaf) add(host.id);
+        if (!host.is_leaf && !host.has_skewed_clock) add(host.id);
     std::ranges::sort(ranked);
     std::vector<crypto::NodeId> holders;
     holders.reserve(ranked.size());

@@ -33,6 +33,7 @@ public:
         std::uint64_t epoch = 0;
         bool is_leaf = false;
         bool is_waited_for = false;          // it is no configured leaf
+        bool has_skewed_clock = false;
         const Interest* interest = nullptr;  // null: it has not said, and fetches what it reads
 
         bool reads(std::string_view pattern, bool is_addressed) const {

@@ -29,6 +29,8 @@ inline constexpr std::uint64_t kFeatureIsAutoLeaf = 32;
 // Bits 0 to 4, 6 and 10 to 12 (PROTOCOL.md, "Records"). Hosts of 0.6.0 take a host without them for
 // one that lacks sealing, routes, queues and more. They are sent, and never tested.
 inline constexpr std::uint64_t kFeaturesAlways = 0b1'1100'0101'1111;
+// Such a host acknowledges routed batches and then refuses them, so it is no holder.
+inline constexpr std::uint64_t kFeatureHasSkewedClock = 1 << 14;
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 

@@ -52,6 +52,12 @@ std::optional<Instant> Progress::Entry::published_by(std::uint64_t number) const
     return later == milestones.end() ? std::nullopt : std::optional(later->at);
 }
 
+wire::NumberRange Progress::Entry::spared_since(Instant time) const {
+    const auto later = std::ranges::lower_bound(spared, time, {}, &Milestone::at);
+    if (later == spared.end()) return {1, 0};
+    return {(later == spared.begin() ? later : std::prev(later))->number + 1, spared.back().number};
+}
+
 const Progress::Entry* Progress::find(const StreamKey& key) const {
     const auto found = entries_.find(key);
     return found == entries_.end() ? nullptr : &found->second;
@@ -261,12 +267,13 @@ void Progress::set_excused_to(const StreamKey& key, std::uint64_t last) {
         found->second.excused_to = std::min(last, found->second.head);
 }
 
-void Progress::note_spared(const StreamKey& key, Milestone milestone) {
+void Progress::note_spared(const StreamKey& key, wire::NumberRange numbers, Instant now) {
     const auto found = entries_.find(key);
-    if (found == entries_.end() || milestone.number > found->second.head) return;
+    if (found == entries_.end() || numbers.last > found->second.head) return;
     std::vector<Milestone>& spared = found->second.spared;
-    if (!spared.empty() && milestone.number <= spared.back().number) return;
-    spared.push_back(milestone);
+    if (spared.empty()) spared.push_back({numbers.first - 1, now});
+    if (numbers.last <= spared.back().number) return;
+    spared.push_back({numbers.last, now});
     if (spared.size() > kMilestonesMax) thin_out(spared);
 }
 

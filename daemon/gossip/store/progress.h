@@ -71,7 +71,7 @@ public:
         // that has found the network late tells what was before its time from what it has missed.
         std::vector<Milestone> milestones{};
         // When hubs first told this automatic leaf of numbers that they had filtered out,
-        // ascending.
+        // ascending. The first milestone lies just below the lowest of those numbers.
         std::vector<Milestone> spared{};
         // Numbers that are known to hold a request, a reply or a reminder; the highest ranges.
         // Their senders learn of a loss in their own way, and for subscribers it is none.
@@ -96,6 +96,8 @@ public:
         Milestone last_before(Instant time) const;
         // The date of the first milestone that covers that number.
         std::optional<Instant> published_by(std::uint64_t number) const;
+        // Returns the numbers among which hubs have filtered some out since then. It may be empty.
+        wire::NumberRange spared_since(Instant time) const;
         // Up to here there is nothing left to report.
         std::uint64_t reported_to() const {
             const auto hole = first_owed_hole();
@@ -167,8 +169,8 @@ public:
     // These two set the fields of an entry, if there is one.
     void set_unwanted_from(const StreamKey& key, std::uint64_t first, Instant now);
     void set_excused_to(const StreamKey& key, std::uint64_t last);
-    // A hub has filtered that number out for this automatic leaf, by whichever of its filters.
-    void note_spared(const StreamKey& key, Milestone milestone);
+    // A hub has filtered these numbers out for this automatic leaf, by whichever of its filters.
+    void note_spared(const StreamKey& key, wire::NumberRange numbers, Instant now);
     // See Delivery::spared_at. `estimate` is trusted as far as it agrees with what hubs have said.
     // In doubt the result is too late, as one that is too early would withhold a message.
     Instant spared_at(const StreamKey& key, std::uint64_t seq,

@@ -73,7 +73,8 @@ Start::Verdict Start::judge(const Delivery& message, bool may_be_old,
     const bool is_below_upper = !upper || upper->covers(message);
     // The neighbour that told the heads may have been cut off too. A group goes by the date then,
     // since it would otherwise do all that the other side has stored.
-    if (is_long_before) return is_below_upper || is_shared ? Verdict::history : Verdict::deliver;
+    if (is_long_before && is_below_upper) return Verdict::history;
+    if (is_long_before) return is_shared ? Verdict::history_by_date : Verdict::deliver;
     return is_below_upper && !is_misdated && message.created < date ? Verdict::history_by_date
                                                                     : Verdict::deliver;
 }

@@ -47,8 +47,7 @@ struct Start {
         deliver,
         undecided,  // the message waits for the start to close
         history,
-        history_by_date,  // an accepted clock that is behind could have given a new message its
-                          // date
+        history_by_date,  // a clock that is behind could have given a new message its date
     };
 
     // These three merge. A cut that is missing is unknown.

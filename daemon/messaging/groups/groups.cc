@@ -60,8 +60,7 @@ std::optional<ApiError> QueueGroups::join(const WorkRequest& request, const Prog
     for (const GroupMember& member : roster.members)
         if (member.is_alive && member.workers > 0 && member.host != node_.identity().id)
             group.reader().note_read_elsewhere(roster.topics_by_host.at(member.host), roster.began);
-    group.begin(is_known ? Duration{} : since, roster.began, now());
-    group.add_patterns(request.topics, client, now());
+    group.begin(is_known ? Duration{} : since, roster.began, request.topics, client, now());
     group.follow(rosters, Others::awaited, now());
     are_rosters_stale_ = true;
     // Without a network the group waits for one, as a subscriber does.

@@ -63,7 +63,9 @@ bool LocalGroup::keep_patterns(const std::set<std::string>& in_use, WallTime now
 
 // ---- where the group has begun ------------------------------------------------------------------
 
-void LocalGroup::begin(Duration since, WallTime named_date, Now now) {
+// The patterns come before the start can close, as it waits for the routes that they need.
+void LocalGroup::begin(Duration since, WallTime named_date,
+                       const std::vector<std::string>& patterns, const Program& worker, Now now) {
     gossip::Start& start = reader_.start();
     start.began = now.monotonic - since;
     start.opened.ms = now.wall.ms - std::min(now.wall.ms, whole_ms(since));
@@ -72,6 +74,7 @@ void LocalGroup::begin(Duration since, WallTime named_date, Now now) {
             {.since = since > Duration{} ? std::optional(since) : std::nullopt}, true);
     own_start_ = start;
     adopt_date(named_date, now);
+    add_patterns(patterns, worker, now);
     follow_start(now);
 }
 

@@ -34,7 +34,8 @@ public:
     // Either begin() or restore() follows.
     LocalGroup(NodePort& node, std::string name, JobBudget& budget, std::uint64_t left, Now now);
     // If the values name a date, this host joins the group. Otherwise it begins it, so long ago.
-    void begin(Duration since, WallTime named_date, Now now);
+    void begin(Duration since, WallTime named_date, const std::vector<std::string>& patterns,
+               const Program& worker, Now now);
 
     // Returns whether any is new here.
     bool add_patterns(const std::vector<std::string>& patterns, const Program& worker, Now now);

@@ -260,6 +260,41 @@ TEST_CASE("what an automatic leaf was spared is replayed in order",
     check_reads_all(hosts.add<ReadingProgram>(wish).reader());
 }
 
+TEST_CASE("a reader that resumes on an automatic leaf has a gap if its own messages have expired",
+          "[sim][programs][catch_up][flood]") {
+    const bool has_missed = GENERATE(false, true);
+    const bool restarts = GENERATE(false, true);
+    const bool in_order = GENERATE(false, true);
+    CAPTURE(has_missed, restarts, in_order);
+    Hosts hosts(ethernet(4, base_seed()));
+    Network& network = hosts.network();
+    network.bottlenecks().set_access(kBehind, {2 * kMbit});
+    const Hosts::Post log{0, "logs", 4s, 2, {}, 10'000};
+    for (int i = 0; i < 20 && !network.is_leaf(kBehind); ++i) publish_evenly(hosts, log, 40, 25ms);
+    network.run_for(15s);
+    const ReaderHistory wish{CatchUpKind::resuming, kBehind, {"orders"}, in_order};
+    auto& program = hosts.add<ReadingProgram>(wish);
+    publish_evenly(hosts, log, 40, 25ms);
+    publish_evenly(hosts, {0, "orders", 4s}, 1, 1s);
+    REQUIRE(network.is_leaf(kBehind));
+    REQUIRE(program.reader().seen.size() == 1);
+
+    set_stopped(hosts, program, true);
+    publish_evenly(hosts, log, 40, 25ms);
+    publish_evenly(hosts, {0, has_missed ? "orders" : "logs", 4s}, 1, 6s);
+    if (restarts) {
+        network.stop_and_wait(kBehind);
+        network.restart(kBehind);
+    }
+    const ReaderHistory& newcomer = hosts.add<ReadingProgram>(wish).reader();
+    set_stopped(hosts, program, false);
+    network.run_for(10s);
+    CHECK(program.reader().seen.size() == 1);
+    CHECK(program.reader().gaps.size() == (has_missed ? 1 : 0));
+    CHECK(newcomer.gaps.empty());
+    if (restarts) CHECK(network.engine(kBehind).counters()[gossip::Counter::batches_missed] == 0);
+}
+
 TEST_CASE("a new ordered reader on an automatic leaf gets nothing from before its first message",
           "[sim][programs][catch_up][flood]") {
     Hosts hosts(ethernet(4, base_seed()));

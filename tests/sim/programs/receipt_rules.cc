@@ -14,6 +14,8 @@ using FirstReceipts = std::map<std::size_t, const Receipt*>;
 
 // In a calm network a reader gets nothing that is older than itself by more than this.
 constexpr Duration kJustBefore = 2s;
+// A message has crossed the few hops of a story's network within this time.
+constexpr Duration kPassingTime = 2ms;
 
 std::string describe_receipt(const History& history, const ReaderHistory& reader,
                              const Receipt& receipt) {
@@ -39,7 +41,10 @@ bool precedes_group(const History& history, const MessageHistory& job, Instant s
         const bool may_be_first =
             asked <= *history.group_began + kNewsTime ||
             (asked <= started && history.has_fault(asked - kRecoveryTime, asked));
-        if (!may_be_first || !worker.wants(job)) continue;
+        if (!may_be_first || !worker.reads(job.topic)) continue;
+        // A job that is addressed to another host only passes by, and may not have done so yet.
+        if (!worker.wants(job) && asked < job.published + kPassingTime) return false;
+        if (!worker.wants(job)) continue;
         const Instant arrived = job.arrival_at(worker.host);
         if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
         const bool has_forgotten =

@@ -260,5 +260,21 @@ TEST_CASE_METHOD(RoutedScene,
     CHECK(wait < kOrderWait + kNewsTime);
 }
 
+TEST_CASE("a group that two hosts begin at once does no routed job that only one of them had",
+          "[sim][programs][routes]") {
+    RoutedScene scene;
+    scene.publish("jobs");
+    scene.network.run_for(5s);
+    // Hosts outside the route hear of its head only now and then.
+    const std::size_t earlier = scene.publish("jobs");
+    scene.start({RoutedScene::Kind::worker, scene.hosts_with(earlier).back(), {"jobs"}});
+    scene.start({RoutedScene::Kind::worker, scene.hosts_without(earlier).back(), {"jobs"}});
+    scene.network.run_for(1s);
+    const std::size_t later = scene.publish("jobs");
+    scene.network.run_for(5s);
+    CHECK(scene.hosts.history().job(earlier).starts == 0);
+    CHECK(scene.hosts.history().job(later).starts == 1);
+}
+
 }  // namespace
 }  // namespace hearsay::sim

@@ -44,7 +44,7 @@ struct PastDeliveries {
     std::vector<Batch> arrived;
     std::vector<std::uint32_t> ordered;  // places in `arrived`
     Bytes late_batches{};                // LateBatches::save(), which a stored file may lack
-    Bytes route_topics{};                // encode_route_topics(); likewise
+    Bytes unsent{};                      // encode_unsent(); likewise
     // The last of `ordered`, which still waited for earlier ones.
     std::vector<Held> held{};
     // For each of those its portable bytes, or none. No backlog can take a batch that is held back.

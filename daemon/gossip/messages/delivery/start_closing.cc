@@ -43,7 +43,11 @@ void add_heads(Start& start, const Progress& progress, const Shelf& shelf, Insta
 }  // namespace
 
 bool close_start(Start& start, const Core& core, const Links& links, const Progress& progress,
-                 const Shelf& shelf, Now now) {
+                 const Shelf& shelf, bool is_fetching_routes, Now now) {
+    // The heads of routes that this host has not read so far are seconds old. A group's cuts merge
+    // to their minimum, so such heads would make jobs of what its other hosts know to be older.
+    start.waits = start.is_shared && is_fetching_routes;
+    if (start.waits) return false;
     const SyncStage stage = core.sync.overall();
     const bool is_informed = links.size() == 0
                                  ? stage == SyncStage::current

@@ -9,7 +9,7 @@
 namespace hearsay::gossip {
 
 bool close_start(Start& start, const Core& core, const Links& links, const Progress& progress,
-                 const Shelf& shelf, Now now);
+                 const Shelf& shelf, bool is_fetching_routes, Now now);
 Duration age_by_fastest_clock(WallTime date, const Core& core, const Links& links, Now now);
 
 }  // namespace hearsay::gossip

@@ -3,6 +3,18 @@
 #include "config/text/glob.h"
 
 namespace hearsay::gossip {
+namespace {
+
+void remove_settled(const Stream* stream, wire::NumberRange within, RangeSet& numbers) {
+    if (stream == nullptr) return;
+    const StreamWindow& window = stream->settled;
+    numbers.remove({1, window.complete_to()});
+    for (auto run = window.next_settled(within.first - 1); run && run->first <= within.last;
+         run = window.next_settled(run->last))
+        numbers.remove(*run);
+}
+
+}  // namespace
 
 void Gaps::Search::update(const Progress::Entry& entry, Instant now) {
     if (heads.empty() || now - heads.back().first >= std::chrono::seconds(1))
@@ -27,6 +39,11 @@ std::optional<Instant> Gaps::next_deadline() const {
 
 void Gaps::handle_timeout(Instant now) {
     if (tick_at_ > now) return;
+    std::erase_if(spared_, [&](const auto& one) {
+        const Progress::Entry* const entry = progress_.find(one.first);
+        return entry == nullptr ||
+               !entry->accounted.first_absent({one.second.first, entry->excused_to});
+    });
     if (progress_.with_holes().empty() || parts_.links.size() == 0) return searches_.clear();
     tick_at_ = now + kTick;
     limit_ranges(now);
@@ -130,7 +147,7 @@ void Gaps::ask(Link& link, const StreamKey& key, Round& round, Instant now) {
             round.is_incomplete = true;
     };
     const Inquiry inquiry{key, round.id, round.page};
-    if (!round.is_excused && link.is_negotiated()) {
+    if ((!round.is_excused || spared_.contains(key)) && link.is_negotiated()) {
         const Duration joined_ago = now - progress_.began_at(now);
         if (const auto asked_us = link.least_peer_clock_us(now))
             send(wire::Extra::checkpoint_request,
@@ -177,7 +194,7 @@ void Gaps::handle_listing(const Link& from, const Listing& listing, Instant now)
     }
     RangeSet unwanted;
     for (const auto& [state, range] : listing.runs) {
-        if (state == filtered && core_.was_auto_leaf) progress_.note_spared(key, {range.last, now});
+        if (state == filtered && core_.was_auto_leaf) progress_.note_spared(key, range, now);
         if (state == held && !parts_.filters.is_too_wide(listing)) {
             repair_.note_offer(from, key, range, false, now);
             if (range.first == overdue)
@@ -215,6 +232,26 @@ void Gaps::handle_link_up(Instant now) {
 void Gaps::hurry(Instant now) {
     hurried_at_ = now;
     for (auto& [key, search] : searches_) search.owed = {};
+}
+
+// A leaf gets all letters for it, and RouteFetcher answers for routes.
+bool Gaps::ask_for_spared(Instant since, Instant now) {
+    bool is_any_too_old = false;
+    for (const auto* each = progress_.changed_after(0); each != nullptr;
+         each = progress_.changed_after(each->second.changed)) {
+        const auto& [key, entry] = *each;
+        RangeSet numbers;
+        numbers.add(entry.spared_since(since));
+        if (numbers.is_empty() || key.epoch != wire::run_of(key.epoch)) continue;
+        is_any_too_old |= now - entry.grown_at >= std::chrono::milliseconds(wire::kLifetimeMsMax);
+        parts_.streams.reopen(key, numbers, now);
+        Spared& spared = spared_.try_emplace(key, Spared{.asked_at = now}).first->second;
+        spared.first = std::min(spared.first, numbers.lowest());
+        // A round that is under way has not asked for the topics.
+        if (const auto search = searches_.find(key); search != searches_.end())
+            search->second.round.reset();
+    }
+    return is_any_too_old;
 }
 
 void Gaps::handle_link_down(std::size_t slot) {
@@ -261,13 +298,7 @@ RangeSet Gaps::still_coming(const StreamKey& key, const Round& round) {
     if (route.left_out != nullptr)
         for (const auto& [first, last] : *route.left_out) coming.add({first, last});
     for (const auto& [first, last] : round.obtainable) coming.add({first, last});
-    if (const Stream* const stream = parts_.streams.find(key)) {
-        const StreamWindow& window = stream->settled;
-        coming.remove({1, window.complete_to()});
-        for (auto run = window.next_settled(round.page.first - 1);
-             run && run->first <= round.page.last; run = window.next_settled(run->last))
-            coming.remove(*run);
-    }
+    remove_settled(parts_.streams.find(key), round.page, coming);
     return coming;
 }
 
@@ -294,9 +325,10 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
     for (const auto& [first, last] : holes) progress_.account(key, {first, last});
     deliveries_.note_skipped();
     if (parts_.keeping.is_out(key.publisher)) return;
-    holes.remove({1, progress_.find(key)->excused_to});
     // These did arrive, before a restart. A reader that still lacks them gets the gap `restarted`.
     deliveries_.remove_awaited(key, holes);
+    if (spared_.contains(key)) report_spared(key, holes, now);
+    holes.remove({1, progress_.find(key)->excused_to});
     pass_over_requests(key, holes);
     const RouteSearch route = route_search(key);
     RangeSet asked = holes;
@@ -308,6 +340,22 @@ void Gaps::give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant 
         report(key, missed, now);
     }
     if (!holes.is_empty()) report(key, describe(key, std::move(holes), may_live), now);
+}
+
+// The host was not meant to get these, so neither the operator nor a counter hears of them.
+void Gaps::report_spared(const StreamKey& key, RangeSet holes, Instant now) {
+    const Spared& spared = spared_.at(key);
+    const std::uint64_t last = progress_.find(key)->excused_to;
+    holes.remove({1, spared.first - 1});
+    holes.remove({last + 1, UINT64_MAX});
+    // A wider filter makes holes of delivered numbers too.
+    remove_settled(parts_.streams.find(key), {spared.first, last}, holes);
+    if (holes.is_empty()) return;
+    MissedBatches missed = describe(key, std::move(holes), false);
+    missed.messages = 0;
+    missed.asked_at = spared.asked_at;
+    missed.had_expired = true;
+    deliveries_.add_loss(missed, now);
 }
 
 MissedBatches Gaps::describe(const StreamKey& key, RangeSet holes, bool may_live) const {

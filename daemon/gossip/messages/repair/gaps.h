@@ -64,6 +64,10 @@ public:
     void handle_link_up(Instant now);
     // A leaf asks about its holes at once, before short-lived batches expire and look lost.
     void hurry(Instant now);
+    // A reader goes on behind what it had at `since`. What this host was spared since then as an
+    // automatic leaf is fetched, or is a gap for such readers alone. Returns whether some of it is
+    // too old to ask about.
+    bool ask_for_spared(Instant since, Instant now);
     void report(const StreamKey& key, const MissedBatches& missed, Instant now);
     void handle_link_down(std::size_t slot);
     void handle_timeout(Instant now);
@@ -102,6 +106,10 @@ private:
         void update(const Progress::Entry& entry, Instant now);
         std::uint64_t head_at(Instant time) const;
     };
+    struct Spared {
+        std::uint64_t first = UINT64_MAX;
+        Instant asked_at;
+    };
     struct Loss {
         std::uint64_t batches = 0;
         Instant at;
@@ -117,6 +125,7 @@ private:
     RangeSet still_coming(const StreamKey& key, const Round& round);
     void limit_ranges(Instant now);
     void give_up(const StreamKey& key, RangeSet holes, bool may_live, Instant now);
+    void report_spared(const StreamKey& key, RangeSet holes, Instant now);
     MissedBatches describe(const StreamKey& key, RangeSet holes, bool may_live) const;
     void pass_over_requests(const StreamKey& key, RangeSet& holes);
 
@@ -126,6 +135,7 @@ private:
     Repair& repair_;
     Deliveries& deliveries_;
     std::map<StreamKey, Search> searches_;
+    std::map<StreamKey, Spared> spared_;  // see ask_for_spared(); each has holes
     std::map<crypto::NodeId, Loss> losses_;
     std::uint32_t last_id_ = 0;
     Instant tick_at_{};

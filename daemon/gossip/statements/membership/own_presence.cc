@@ -130,6 +130,12 @@ void OwnPresence::tell_mode(std::string why, Instant now) {
     tell_updated(std::move(why));
 }
 
+void OwnPresence::set_clock_skewed(bool is_skewed, Instant now) {
+    if (is_skewed == ((presence_.features & kFeatureHasSkewedClock) != 0)) return;
+    presence_.features ^= kFeatureHasSkewedClock;
+    publish(true, now);
+}
+
 void OwnPresence::tell_updated(std::string text) {
     Event event;
     event.kind = EventKind::member_updated;

@@ -46,6 +46,7 @@ public:
     void set_addresses(std::vector<Endpoint> addresses, Instant now);
     // Core::is_auto_leaf has changed. `why` is for the log.
     void tell_mode(std::string why, Instant now);
+    void set_clock_skewed(bool is_skewed, Instant now);
     std::uint8_t secrets_mark() const { return secrets_mark_; }
     void set_secrets_mark(std::uint8_t mark, Instant now);
     void leave();

@@ -116,7 +116,7 @@ TEST_CASE("a date withholds only what may be old, and only a group's does so abo
     CHECK(verdict(2, 7) == history);
     CHECK(verdict(3, 7) == deliver);
     start.is_shared = true;
-    CHECK(verdict(3, 7) == history);
+    CHECK(verdict(3, 7) == history_by_date);
     CHECK(verdict(3, 8) == deliver);
 
     start.date = Start::kUndated;
