@@ -99,8 +99,9 @@ TEST_CASE("bursts into a full store do not wait long for a host that has stopped
     stores.network.pause(1);
     stores.publish_bursts(size);
     stores.check_complete(stores.fast, 1s);
-    // The bytes take half a second, and so does the rest of the wait for a silent link.
-    CHECK((stores.network.time() - began) / 1ms < 2500);
+    // The bytes take half a second, and so does the rest of the wait for a silent link. With
+    // RouteCarrier::kBacklogMax queued, a route waits until its reader has failed: up to 2.1 s.
+    CHECK((stores.network.time() - began) / 1ms < (stores.hosts.has_routes() ? 2700 : 2500));
 }
 
 }  // namespace

@@ -42,15 +42,14 @@ bool precedes_group(const History& history, const MessageHistory& job, Instant s
             asked <= *history.group_began + kNewsTime ||
             (asked <= started && history.has_fault(asked - kRecoveryTime, asked));
         if (!may_be_first || !worker.reads(job.topic)) continue;
-        // A job that is addressed to another host only passes by, and may not have done so yet.
-        if (!worker.wants(job) && asked < job.published + kPassingTime) return false;
-        if (!worker.wants(job)) continue;
-        const Instant arrived = job.arrival_at(worker.host);
+        // Of a job that is addressed to another host, this one has only the number, as it passes.
+        const Instant arrived =
+            worker.wants(job) ? job.arrival_at(worker.host) : job.published + kPassingTime;
         if (arrived >= asked - (worker.since > 0s ? worker.since + kNewsTime : 0s)) return false;
         const bool has_forgotten =
             !job.is_kept() && touches(history.hosts[worker.host].down, arrived, asked);
         if (has_forgotten) return false;
-        has_first_host |= asked <= *history.group_began;
+        has_first_host |= worker.wants(job) && asked <= *history.group_began;
     }
     return has_first_host;
 }
