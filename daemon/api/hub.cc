@@ -224,12 +224,13 @@ void ApiHub::serve_letters() {
     have_rules_changed_ |= workers().take_expelled();
     if (std::exchange(have_rules_changed_, false))
         for (const Client& client : clients_) client.check_rights();
+    publishing_.shared_keys().expire(now().monotonic);
     values_.serve();
     messaging_.serve();
 }
 
 std::optional<Instant> ApiHub::next_deadline() const {
-    return earliest(messaging_.next_deadline(),
+    return earliest(earliest(messaging_.next_deadline(), publishing_.shared_keys().next_deadline()),
                     earliest(values_.next_deadline(), surveys_.next_deadline()));
 }
 

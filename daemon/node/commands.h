@@ -47,6 +47,8 @@ public:
     virtual std::optional<Refusal> withdraw(const crypto::Uid& kept) = 0;
     // The text of a sealed one; nullopt: it is not for this host.
     virtual std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const = 0;
+    // See Engine.
+    virtual bool opens_shared_keys(const crypto::NodeId& /*host*/) const { return false; }
 };
 
 class NodeAdministration : public virtual NodeInspection {

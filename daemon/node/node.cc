@@ -169,6 +169,10 @@ std::vector<RememberedHost> Node::remembered_hosts() const {
     return hosts;
 }
 
+bool Node::opens_shared_keys(const crypto::NodeId& host) const {
+    return parts_->engine && parts_->engine->opens_shared_keys(host);
+}
+
 std::optional<Bytes> Node::open_kept(const gossip::KeptMessage& message) const {
     return parts_->engine ? parts_->engine->open_kept(message) : std::nullopt;
 }

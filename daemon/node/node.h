@@ -72,6 +72,7 @@ public:
     std::vector<RememberedHost> remembered_hosts() const override;
     bool is_dismissed(const crypto::NodeId& host) const override;
     std::optional<Bytes> open_kept(const gossip::KeptMessage& message) const override;
+    bool opens_shared_keys(const crypto::NodeId& host) const override;
 
     const std::vector<config::Tag>& tags() const override;
     const std::vector<config::Tag>& persistent_tags() const override;

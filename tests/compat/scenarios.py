@@ -37,7 +37,7 @@ from recalls import recalls
 from release import GOLDEN, Build
 from routed_topics import routed_topics
 from run_command import run_command
-from sealed import sealed
+from sealed import sealed, sealed_streams
 from selection import selection
 from services_and_duties import services_and_duties
 from shared_files import shared_files
@@ -150,8 +150,8 @@ def programs(old: Build, new: Build) -> str:
 
 SCENARIOS = [
     one_network, taken_for_equals, floods_in_both_codecs, later_kinds, questions, many_topics, headers, copies,
-    selection, sealed, kept_messages, routed_topics, leaf_host, leaf_of_release, automatic_leaf, catching_up,
-    changing_the_secret, secret_over_the_network, roles_and_rules,
+    selection, sealed, sealed_streams, kept_messages, routed_topics, leaf_host, leaf_of_release, automatic_leaf,
+    catching_up, changing_the_secret, secret_over_the_network, roles_and_rules,
     one_reply, crashed_responder, clients_and_drain, queue_groups,
     durable_queues, mixed_holders, queue_limits, parked_jobs, recalls, twins_in_mixed_network, times_of_outages,
     counts_of_repeats,

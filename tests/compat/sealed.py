@@ -1,10 +1,11 @@
 """Sealed messages in one network with a host of a release."""
 import json
+import signal
 import tempfile
 
 from full_host import FullHost, network
 from release import Build
-from support.sealing import files_below, new_marker, places_with
+from support.sealing import files_below, new_marker, places_with, publish_sealed
 from support.waiting import eventually
 
 
@@ -76,3 +77,51 @@ def sealed(old: Build, new: Build) -> str:
     seal_and_open(new, old)
     old_handlers_report_sealed(old, new)
     return "each build relayed, kept and opened what the other had sealed: messages, questions and runs"
+
+
+def sealed_streams(old: Build, new: Build) -> str:
+    payloads = [b"%d" % number for number in range(300)]
+
+    def send(topic: str, *recipients: str) -> int:
+        return int(publish_sealed(sender.daemon, payloads, topic=topic, to=recipients))
+
+    def check(topic: str, *recipients: FullHost) -> None:
+        for host in recipients:
+            lines = host.run("subscribe", topic, "--since", "10min", "--count", str(len(payloads)), "--lines")
+            assert sorted(lines.encode().split(), key=int) == payloads, (topic, host.name)
+
+    with tempfile.TemporaryDirectory() as place, network(place, between=old, sender=new, recipient=new) as hosts:
+        between, sender, recipient = hosts
+        key = key_of(recipient)
+        for host, other in ((sender, recipient), (recipient, sender)):
+            host.command("disconnect", other.name)
+        assert send("both", key, key_of(between)) == send("new", key) == len(payloads)
+        check("both", between, recipient)
+        check("new", recipient)
+        counters = between.call("status")["counters"]
+        assert counters["refused_bad_body"] == counters["refused_sealed"] == 0, counters
+
+        # Batches are shared while the release is away. It returns, and is then the only host that has them.
+        sender.call("connect", address=recipient.daemon.address())
+        between.stop()
+        sender.wait_for(between, "left")
+        eventually(lambda: send("probe", key) < 30, "the messages to share batches")
+        recipient.stop(signal.SIGKILL)
+        assert send("shared", key) < 30
+        between.start().call("connect", address=sender.daemon.address())
+        sender.wait_for(between, "alive")
+        sender.run("publish", "last", "")
+        between.run("subscribe", "last", "--since", "10min", "--count", "1")
+        eventually(lambda: between.call("status")["counters"]["refused_bad_body"], "the release to have the batches")
+        sender.stop()
+        recipient.start().call("connect", address=between.daemon.address())
+        check("shared", recipient)
+
+        sender.start().call("connect", address=recipient.daemon.address())
+        sender.wait_for(recipient, "alive")
+        recipient.stop()
+        sender.wait_for(recipient, "left")
+        send("downgraded", key)
+        recipient.restart_as(old).call("connect", address=sender.daemon.address())
+        check("downgraded", recipient)
+    return "the release opened the streams that were for it, also after a downgrade, and passed on shared batches"

@@ -4,8 +4,8 @@
 #include "base/byte_io.h"
 #include "crypto/ed25519.h"
 #include "crypto/random.h"
+#include "daemon/gossip/messages/batch/unsealer.h"
 #include "daemon/gossip/types/headers.h"
-#include "daemon/gossip/types/sealed.h"
 
 // A sealed message that a member has signed:  topic_size u8 | topic | letter_size u16 | letter |
 // payload. The corpus holds those of tests/vectors/sealed.txt, whose keys are used here.
@@ -35,12 +35,18 @@ void check_sealed(ByteView bytes) {
     if (!letter) return;
     require(decode_letter(encode_letter(*letter)) == letter);
     require(letter->recipients.size() <= (letter->is_sealed ? kSealedRecipientsMax : 0));
-    Bytes headers;
-    const auto text =
-        open_sealed({kNetwork, kPublisher.id(), topic, *letter}, reader.rest(), kHost, &headers);
-    if (!text) return;
-    require(text_of(*text) == "for your eyes");
-    require(headers.empty() || decode_headers(headers).size() == 2);
+    Delivery message;
+    message.publisher = kPublisher.id();
+    message.topic = topic;
+    message.payload = reader.rest();
+    message.letter = &*letter;
+    Unsealer unsealer;
+    if (!unsealer.open(kNetwork, kHost, {&message, 1})) return;
+    message.letter = &unsealer.letter;
+    const ByteView headers = message.headers();
+    require(text_of(message.payload) == "for your eyes");
+    require(headers.empty() ||
+            decode_headers(headers).size() == (letter->has_shared_key() ? 1 : 2));
     require(letter->kind == Letter::Kind::answer || is_for({kHost.id(), {}, {}}, *letter));
 }
 

@@ -532,6 +532,17 @@ class SealedMessages(unittest.TestCase):
             self.assertEqual(letters.seal(context, [each.id for each in recipients],
                                           b"for your eyes", lambda _size: keys.pop()), payload)
 
+    def test_those_with_a_shared_key_are_made_again(self):
+        for name, topic in self.TOPICS.items():
+            letter = letters.Letter.decoded(self.vectors[f"shared.{name}.letter"])
+            self.assertEqual(letter.encoded(), self.vectors[f"shared.{name}.letter"])
+            keys = [s(0xc0, 32), s(0xa0, 32)]
+            node_ids = [each.id for each in self.recipients[:len(letter.recipients)]]
+            self.assertEqual(letters.shared_head(node_ids, s(0x80, 32), lambda _size: keys.pop()), letter.shared_head)
+            context = letters.context_of(s(0x10, 32), self.publisher.id, topic, letter)
+            self.assertEqual(letters.seal_shared(context, s(0x80, 32), 258, b"\1n\1\0v", b"for your eyes"),
+                             self.vectors[f"shared.{name}.payload"])
+
     def test_a_key_that_the_check_does_not_commit_to_is_refused(self):
         letter, context = self.letter_and_context("message")
         with self.assertRaises(Refused):

@@ -127,3 +127,10 @@ class Bystander:
                 "api: kept": json.dumps(self.host.call("kept", payloads=True)).encode(),
                 "api: subscribe": repr((self.listener.messages, self.listener.events)).encode(),
                 "api: others": json.dumps(replies).encode()}
+
+
+def publish_sealed(daemon, payloads, **keys):
+    """Publishes them in one request, and returns how many batches, and so signatures, they have taken."""
+    with daemon.api() as api:
+        reply = api.ask(b"".join(payloads), op="publish.sealed", sizes=list(map(len, payloads)), **keys)
+    return len({message.split("/")[0] for message in reply["messages"]})

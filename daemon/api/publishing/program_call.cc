@@ -1,16 +1,19 @@
 #include "daemon/api/publishing/program_call.h"
 
 #include "daemon/api/answers/selecting.h"
-#include "daemon/node/sealing.h"
 
 namespace hearsay::host {
 
-ProgramCall::ProgramCall(NodeMessages& node, SocketProgram& client, Asked&& asked)
-    : node_(node), client_(client), asked_(std::move(asked)), is_short_(client.has_short_lines()) {
+ProgramCall::ProgramCall(Publishing& shared, SocketProgram& client, Asked&& asked)
+    : shared_(shared),
+      node_(shared.uses().node),
+      client_(client),
+      asked_(std::move(asked)),
+      is_short_(client.has_short_lines()) {
     client_.output().begin_pending();
 }
 
-// Each attempt is sealed anew, for its host alone. For one recipient that is done in place.
+// Each attempt is sealed anew, for its host alone. A key for one recipient is made in place.
 std::optional<Refusal> ProgramCall::send(const MeantHost& host, Duration patience, bool is_again,
                                          gossip::PublishTicket& ticket) {
     gossip::PublishOptions options{
@@ -23,10 +26,15 @@ std::optional<Refusal> ProgramCall::send(const MeantHost& host, Duration patienc
     letter.is_again = is_again;
     letter.patience_ms = static_cast<std::uint32_t>(patience / std::chrono::milliseconds(1));
     if (!asked_.is_sealed) return node_.publish(asked_.topic, asked_.payload, options, ticket);
-    const NodeStatus status = node_.status();
-    auto sealed = seal_letter({status.whole_network_id, status.id, asked_.topic, letter, {host.id}},
-                              asked_.payload);
-    if (!sealed) return sealed.error();
+    const Sealing sealing =
+        shared_.plan_sealing(asked_.topic, letter, {&host.id, 1}, asked_.payload.size(), false);
+    auto sealed = shared_.shared_keys().seal(sealing, asked_.payload);
+    if (!sealed) {
+        auto first = seal_letter(sealing, asked_.payload);
+        if (!first) return first.error();
+        shared_.shared_keys().adopt(sealing, *first, shared_.uses().now().monotonic);
+        sealed = std::move(*first);
+    }
     letter = sealed->letter;
     return node_.publish(asked_.topic, sealed->payload, options, ticket);
 }

@@ -19,7 +19,7 @@ public:
         std::string user;
     };
 
-    ProgramCall(NodeMessages& node, SocketProgram& client, Asked&& asked);
+    ProgramCall(Publishing& shared, SocketProgram& client, Asked&& asked);
 
     std::optional<Refusal> send(const MeantHost& host, Duration patience, bool is_again,
                                 gossip::PublishTicket& ticket) override;
@@ -29,6 +29,7 @@ public:
     void handle_outcome(const HostAnswer& answer) override;
 
 private:
+    Publishing& shared_;
     NodeMessages& node_;
     SocketProgram& client_;
     Asked asked_;

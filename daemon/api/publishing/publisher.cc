@@ -183,7 +183,7 @@ void Publisher::take_payload() {
     if (publish.job.has_key() && !publish.refusal && !publish.sealed && !stamp_payload()) return;
     const bool needs_sealing = !publish.recipients.empty() && !publish.sealed && !publish.refusal &&
                                !reader_.is_payload_too_large();
-    if (needs_sealing) return seal_payload();
+    if (needs_sealing && !seal_payload()) return;
     if (!publish_payload()) room_deadline_ = now_().monotonic + kRoomWaitMax;
 }
 
@@ -216,25 +216,32 @@ bool Publisher::stamp_payload() {
     return true;
 }
 
-// The connection is read no further meanwhile, so the payload stays in hand.
-void Publisher::seal_payload() {
-    const NodeStatus status = node_.status();
-    const Sealing sealing{status.whole_network_id, status.id, publish_->topic, *publish_->letter,
-                          publish_->recipients};
+// A new key is made aside. The connection is read no further meanwhile, so the payload stays in
+// hand.
+bool Publisher::seal_payload() {
+    ApiPublish& publish = *publish_;
+    const Sealing sealing =
+        shared_.plan_sealing(publish.topic, *publish.letter, publish.recipients,
+                             reader_.payload().size(), publish.kept || publish.job.is_job);
+    publish.sealed = shared_.shared_keys().seal(sealing, reader_.payload());
+    if (publish.sealed) return true;
     const Bytes text(reader_.payload().begin(), reader_.payload().end());
     is_sealing_ = true;
     shared_.run_aside([this, alive = output_.lifetime(), sealing, text]() -> Background::Finish {
-        return [this, alive, result = seal_letter(sealing, text)]() mutable {
+        return [this, alive, sealing, result = seal_letter(sealing, text)]() mutable {
             if (alive.expired()) return;
-            if (result)
+            if (result) {
+                shared_.shared_keys().adopt(sealing, *result, now_().monotonic);
                 publish_->sealed = std::move(*result);
-            else
+            } else {
                 publish_->seal_refusal = result.error();
+            }
             is_sealing_ = false;
             has_payload_due_ = true;
             output_.wake();  // to be taken up again
         };
     });
+    return false;
 }
 
 // Questions and answers are charged elsewhere. A job is copied once more on its way to the disk.
@@ -369,7 +376,7 @@ void Publisher::ask_one() {
     if (request.needs_end) request.tag = number_in(publish.id);
     --publish.unread;
     auto call = std::make_unique<ProgramCall>(
-        node_, client_,
+        shared_, client_,
         ProgramCall::Asked{std::move(publish.id), std::move(publish.topic),
                            std::move(publish.letter->headers),
                            Bytes(payload.begin(), payload.end()), request.is_sealed, program_,

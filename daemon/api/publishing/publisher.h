@@ -135,7 +135,8 @@ private:
     void skip_payload();  // of a dry run
     // False: the payload in hand is taken up again when its stamp is known.
     bool stamp_payload();
-    void seal_payload();
+    // False: the payload in hand is taken up again when it has been sealed.
+    bool seal_payload();
     // False: no room, to be tried again.
     bool publish_payload();
     gossip::FurtherPayloads further_payloads() const;

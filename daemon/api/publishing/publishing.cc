@@ -87,6 +87,23 @@ const std::string& Publishing::why_slowed(bool is_refused) {
     return slowed.text;
 }
 
+// Hosts that store a message may run 0.6.0, now or after a downgrade. hearsay's services gain
+// nothing from a batch, and SealedOrders is told only of the first message in one.
+Sealing Publishing::plan_sealing(const std::string& topic, const gossip::Letter& letter,
+                                 std::span<const crypto::NodeId> recipients, std::size_t text_size,
+                                 bool is_stored) const {
+    const auto opens = [&](const crypto::NodeId& id) { return uses_.node.opens_shared_keys(id); };
+    const NodeIdentity self = uses_.node.identity();
+    return {self.network,
+            self.id,
+            topic,
+            letter,
+            {recipients.begin(), recipients.end()},
+            !is_stored && !api::is_service_topic(topic) && text_size <= SharedKeys::kTextSizeMax &&
+                recipients.size() <= SharedKeys::kRecipientsMax &&
+                std::ranges::all_of(recipients, opens)};
+}
+
 void Publishing::run_aside(const std::function<Background::Finish()>& work) const {
     if (!uses_.run_aside || !uses_.run_aside(work)) work()();
 }

@@ -11,6 +11,7 @@
 #include "daemon/messaging/hosts/member_names.h"
 #include "daemon/messaging/queues/queues.h"
 #include "daemon/messaging/requests/questions.h"
+#include "daemon/node/sealing.h"
 
 namespace hearsay::host {
 
@@ -57,6 +58,12 @@ public:
     void refuse_waiting(const ApiError& error);
     // Which host limits publishing; empty: none. Up to a second old, as it costs a snapshot.
     const std::string& why_slowed(bool is_refused);
+    // Decides whether the message shares a key. `is_stored`: it is a durable message or a job.
+    Sealing plan_sealing(const std::string& topic, const gossip::Letter& letter,
+                         std::span<const crypto::NodeId> recipients, std::size_t text_size,
+                         bool is_stored) const;
+    SharedKeys& shared_keys() { return shared_keys_; }
+    const SharedKeys& shared_keys() const { return shared_keys_; }
     // For what takes too long for the loop's thread, on which it runs only if there is no other.
     void run_aside(const std::function<Background::Finish()>& work) const;
 
@@ -78,6 +85,7 @@ private:
     std::array<std::size_t, gossip::PublishOptions::kPrograms> users_{};
     std::map<gossip::PublishTicket, Waiting> waiting_;  // by the first ticket
     std::map<gossip::PublishTicket, OnAccepted> on_accepted_;
+    SharedKeys shared_keys_;
     Slowed slowed_by_;
     Slowed refused_for_;
 };

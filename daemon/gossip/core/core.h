@@ -9,7 +9,7 @@
 #include "crypto/random.h"
 #include "crypto/session.h"
 #include "crypto/short_hash.h"
-#include "crypto/signing.h"
+#include "crypto/unwrap_cache.h"
 #include "daemon/gossip/core/outbox.h"
 #include "daemon/gossip/core/receive_budget.h"
 #include "daemon/gossip/types/counters.h"
@@ -90,6 +90,7 @@ struct Core {
     bool needs_signed_questions = false;  // see Engine
     ReceiveBudget receive_budget{};
     Duration grace{};  // added to every wait for another host; see LocalHealth
+    crypto::UnwrapCache opener{signer};  // for all that is sealed for this host
 
     bool is_leaf() const { return config.flood.leaf || is_auto_leaf; }
     static void see(std::optional<Sighting>& last, const Sighting& sighting) {

@@ -72,16 +72,20 @@ void BatchSender::write_letters(Batch& batch, Lane& lane, const Established& lin
     batch.bytes.reserve(crypto::Signature::kSize + count * kEntrySize);
     batch.bytes.resize(crypto::Signature::kSize);
     bool is_signed = false;
+    const Letter* sealed = nullptr;
     while (!lane.letters.empty() && !lane.letters.front().routed &&
            (batch.letters.empty() ||
             batch.bytes.size() + lane.letters.front().payload.size() < kBatchSize)) {
+        // The receiver makes one key exchange for a batch.
+        const Letter& waiting = lane.letters.front().letter;
+        if (sealed != nullptr && waiting.is_sealed && !sealed->shares_key_with(waiting)) break;
         const DirectLetter& next = pop(lane, batch.letters);
         if (next.until <= now) continue;
         encode_letter(next.letter, next.patience_ms_at(now), letter_);
         wire::append_direct_entry(
             {next.nonce, next.created.wall.ms, next.topic, letter_, next.payload}, batch.bytes);
         is_signed |= needs_signature(next.topic, next.letter, link.takes_unsigned_questions);
-        if (next.letter.is_sealed) break;  // the receiver opens one in a batch
+        if (next.letter.is_sealed) sealed = &next.letter;
     }
     // No segment can carry an empty batch, as the greeting would be.
     if (!is_signed && batch.bytes.size() > crypto::Signature::kSize) {

@@ -32,7 +32,7 @@ struct DirectLetter {
     crypto::NodeId only_host{};
 
     // As it counts against the bounds.
-    std::size_t size() const { return sizeof(*this) + letter.headers.size() + payload.size(); }
+    std::size_t size() const { return sizeof(*this) + letter.bulk() + payload.size(); }
     // So long it waits on a link that makes no progress: a quarter of the asker's time, since its
     // answer may have to wait as long. Duration::max(): nobody waits for it.
     Duration stall_max() const;

@@ -56,8 +56,12 @@ std::optional<TurnedAway> turned_away(const std::optional<Core::Sighting>& sight
 std::optional<Refusal> check_sealed(ByteView payload, const PublishOptions& options) {
     if (!options.letter || !options.letter->is_sealed) return std::nullopt;
     const std::size_t count = options.letter->recipients.size();
-    if (count == 0 || count > kSealedRecipientsMax || !crypto::SealedText::parse(payload, count))
-        return refusals::kNotSealed;
+    // Durable messages and jobs are stored by hosts that may run 0.6.0, so they share no key.
+    const bool is_well_formed = options.letter->has_shared_key()
+                                    ? !payload.empty() && payload[0] == crypto::kSharedKeyVersion &&
+                                          !is_kept(options.lifetime) && !options.is_job
+                                    : crypto::SealedText::parse(payload, count).has_value();
+    if (count == 0 || count > kSealedRecipientsMax || !is_well_formed) return refusals::kNotSealed;
     const std::size_t size = payload.size() + count * sizeof(std::uint64_t);
     if (size > wire::kPayloadSizeMax) return refusals::kSealedTooLarge;
     if (is_kept(options.lifetime) &&
@@ -626,6 +630,12 @@ std::vector<ListedKept> Engine::kept(Now now) const {
 
 KeptReceipt Engine::receipt_of(const crypto::NodeId& host) const {
     return parts_->kept.receipt_of(host);
+}
+
+bool Engine::opens_shared_keys(const crypto::NodeId& host) const {
+    const Member* const member = parts_->membership.find(host);
+    return host == parts_->core.self_id ||
+           (member != nullptr && !member->is_gone() && member->has_feature(kFeatureSharedKeys));
 }
 
 std::optional<Bytes> Engine::open_kept(const KeptMessage& message) const {

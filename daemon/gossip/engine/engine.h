@@ -156,6 +156,8 @@ public:
     KeptReceipt receipt_of(const crypto::NodeId& host) const;
     // The text of a sealed one, on a recipient.
     std::optional<Bytes> open_kept(const KeptMessage& message) const;
+    // Whether the host is known to read Letter::shared_head. An offline one may return with 0.6.0.
+    bool opens_shared_keys(const crypto::NodeId& host) const;
     // The record of delivered questions. At the start, and before it acts on any outputs, the host
     // applies the patch to a copy that outlasts the process but not the boot.
     std::optional<Patch> take_questions_patch();

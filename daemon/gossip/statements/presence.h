@@ -26,6 +26,7 @@ inline constexpr std::size_t kTagsMax = 16;
 // A host tells one less: its features take the place of an address.
 inline constexpr std::size_t kOwnAddressesMax = kAddressesMax - 1;
 inline constexpr std::uint64_t kFeatureIsAutoLeaf = 32;
+inline constexpr std::uint64_t kFeatureSharedKeys = 1 << 13;  // Letter::shared_head
 // Bits 0 to 4, 6 and 10 to 12 (PROTOCOL.md, "Records"). Hosts of 0.6.0 take a host without them for
 // one that lacks sealing, routes, queues and more. They are sent, and never tested.
 inline constexpr std::uint64_t kFeaturesAlways = 0b1'1100'0101'1111;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/byte_io.h"
+#include "crypto/sealed.h"
 #include "daemon/gossip/types/user_name.h"
 #include "wire/limits.h"
 
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::uint8_t kLetterFlagSealed = 1;
 constexpr std::uint8_t kLetterFlagMoreHosts = 2;
+constexpr std::uint8_t kLetterFlagSharedKey = 2;  // in a sealed letter, which has no more_hosts
 constexpr std::uint8_t kLetterFlagNamed = 4;
 constexpr std::uint8_t kLetterFlagHeaders = 8;
 constexpr std::uint8_t kLetterFlagForOne = 16;  // of an answer: is_unstarted
@@ -46,6 +48,7 @@ void write_letter_tail(ByteWriter& writer, const Letter& letter) {
     const bool is_asked_again = letter.kind == Letter::Kind::question && letter.is_again;
     const int flags = (letter.is_sealed ? kLetterFlagSealed : 0) |
                       (letter.more_hosts.empty() ? 0 : kLetterFlagMoreHosts) |
+                      (letter.has_shared_key() ? kLetterFlagSharedKey : 0) |
                       (letter.named.empty() ? 0 : kLetterFlagNamed) |
                       (letter.headers.empty() ? 0 : kLetterFlagHeaders) |
                       (letter.is_for_one || letter.is_unstarted ? kLetterFlagForOne : 0) |
@@ -62,16 +65,19 @@ void write_letter_tail(ByteWriter& writer, const Letter& letter) {
         writer.u16(static_cast<std::uint16_t>(letter.headers.size()));
         writer.bytes(letter.headers);
     }
-    if (letter.is_sealed && letter.kind == Letter::Kind::message && !letter.job_headers.empty()) {
+    if (letter.is_sealed && letter.kind == Letter::Kind::message &&
+        (!letter.job_headers.empty() || letter.has_shared_key())) {
         writer.u16(static_cast<std::uint16_t>(letter.job_headers.size()));
         writer.bytes(letter.job_headers);
     }
     if (letter.epoch != 0) writer.u64(letter.epoch);
-    if (!letter.resent) return;
-    writer.u64(letter.resent->host);
-    writer.u64(letter.resent->session);
-    writer.u32(letter.resent->batch);
-    writer.u64(letter.resent->nonce);
+    if (letter.resent) {
+        writer.u64(letter.resent->host);
+        writer.u64(letter.resent->session);
+        writer.u32(letter.resent->batch);
+        writer.u64(letter.resent->nonce);
+    }
+    writer.bytes(letter.shared_head);
 }
 
 // False: it is not known where they end.
@@ -117,11 +123,15 @@ void read_letter_tail(ByteReader reader, Letter& letter) {
         const ByteView headers = reader.bytes(reader.u16());
         letter.job_headers.assign(headers.begin(), headers.end());
     }
-    if (letter.kind != Letter::Kind::question) return;
-    if ((flags & kLetterFlagEpoch) != 0) letter.epoch = reader.u64();
-    if ((flags & kLetterFlagResent) == 0) return;
-    const Letter::Resent resent{reader.u64(), reader.u64(), reader.u32(), reader.u64()};
-    if (reader.ok()) letter.resent = resent;
+    const bool is_question = letter.kind == Letter::Kind::question;
+    if (is_question && (flags & kLetterFlagEpoch) != 0) letter.epoch = reader.u64();
+    if (is_question && (flags & kLetterFlagResent) != 0) {
+        const Letter::Resent resent{reader.u64(), reader.u64(), reader.u32(), reader.u64()};
+        if (reader.ok()) letter.resent = resent;
+    }
+    if (!letter.is_sealed || (flags & kLetterFlagSharedKey) == 0) return;
+    const ByteView head = reader.bytes(crypto::sealed_head_size(letter.recipients.size()));
+    if (reader.ok()) letter.shared_head.assign(head.begin(), head.end());
 }
 
 }  // namespace
@@ -222,7 +232,7 @@ std::optional<Letter> decode_letter(ByteView bytes) {
 bool is_long_answer(const Letter& letter, std::size_t payload_size) {
     // The rest of a sealed answer's letter has 69 bytes, and the sizes in a body take a few more.
     constexpr std::size_t kOverheadMax = 96;
-    return payload_size + letter.headers.size() + kOverheadMax > wire::kChunkBudget;
+    return payload_size + letter.bulk() + kOverheadMax > wire::kChunkBudget;
 }
 
 bool is_for(const Addressee& host, const Letter& letter) {

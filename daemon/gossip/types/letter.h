@@ -26,12 +26,13 @@ inline constexpr std::size_t kSealedRecipientsMax = 700;
 // Then, if any of it is needed, the tail:
 //
 //     flags u8 | user_size u8 | user | bit 0, sealed: count u16 | count x recipient u64
-//                                    | bit 1: count u16 | count x more_hosts u64
+//                                    | bit 1, unless sealed: count u16 | count x more_hosts u64
 //                                    | bit 2: count u16 | count x (key[32] | name_size u8 | name)
 //                                    | bit 3: size u16 | headers
 //                                    | of a sealed job: size u16 | job_headers
 //                                    | bit 6: epoch u64
 //                                    | bit 7: host u64 | session u64 | batch u32 | nonce u64
+//                                    | bit 1, if it is sealed: shared_head
 //     bit 4: is_for_one of a question, is_unstarted of an answer; bit 5: is_again of a question
 //
 // The tail can only add recipients to those of the words.
@@ -84,12 +85,15 @@ struct Letter {
     bool is_sealed = false;
     // Of a sealed one: first_bytes_of() each recipient, in the order of the payload's slots.
     std::vector<std::uint64_t> recipients;
+    // The head of a crypto::SharedKey for those recipients. With one, the letter may have many
+    // payloads, each of which has its headers inside. Empty: the only payload has its own head.
+    Bytes shared_head;
     // first_bytes_of() each host that found no room in `to`, ascending. Then `to` is not empty.
     std::vector<std::uint64_t> more_hosts;
     // Of a kept message: recipients that were given by name, which a reinstalled host keeps.
     std::vector<Named> named;
-    // Encoded (headers.h), and sealed if the payload is. Other messages than sealed and kept ones
-    // have theirs in the body instead, so that they share a batch: PublishOptions.
+    // Encoded (headers.h), and sealed if the payload is. Messages that share a batch have theirs
+    // in the body instead (PublishOptions), or under a shared key in their payloads.
     Bytes headers;
     // Of a sealed message: those of its headers that a queue's holders need, in the clear.
     Bytes job_headers;
@@ -105,6 +109,14 @@ struct Letter {
 
     // A reminder of no question carries what daemons say about routes: routes/formats.h.
     bool is_about_routes() const { return kind == Kind::reminder && question.uid.is_zero(); }
+    bool has_shared_key() const { return !shared_head.empty(); }
+    // Whether one key exchange opens both letters.
+    bool shares_key_with(const Letter& other) const {
+        return has_shared_key() && shared_head == other.shared_head &&
+               recipients == other.recipients;
+    }
+    // The bytes of its fields that may be long, for bounds.
+    std::size_t bulk() const { return headers.size() + shared_head.size(); }
     // Of `named`; null: none has that name.
     const crypto::NodeId* key_named(std::string_view name) const;
     bool operator==(const Letter&) const = default;

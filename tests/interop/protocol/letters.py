@@ -18,7 +18,7 @@ TRIES_MAX = 8
 SLOT = 80
 NONCE = bytes(12)
 HEADERS_NONCE = b"\1" + bytes(11)
-HEADERS, FOR_ONE, AGAIN = 8, 16, 32  # flags of the tail
+SHARED_KEY, HEADERS, FOR_ONE, AGAIN = 2, 8, 16, 32  # flags of the tail
 LABEL = label("hearsay/v1/sealed")
 
 
@@ -36,6 +36,7 @@ class Letter:
     recipients: tuple = ()  # the first 8 bytes of each; none: it is not sealed
     headers: bytes = b""  # encoded, and sealed if it is
     is_for_one: bool = False
+    shared_head: bytes = b""
 
     def encoded(self):
         out = bytes([self.kind])
@@ -45,10 +46,12 @@ class Letter:
             out += struct.pack("<IB", self.patience_ms, len(self.words))
             out += b"".join(short_text(word) for word in self.words)
         flags = bool(self.recipients) | HEADERS * bool(self.headers) | FOR_ONE * self.is_for_one
-        flags |= AGAIN * (self.kind == QUESTION and self.is_again)
+        flags |= AGAIN * (self.kind == QUESTION and self.is_again) | SHARED_KEY * bool(self.shared_head)
         if self.user or flags:
             out += bytes([flags]) + short_text(self.user)
         out += self.recipient_list() if self.recipients else b""
+        if self.shared_head:
+            return out + (bytes(2) if self.kind == MESSAGE else b"") + self.shared_head
         return out + (struct.pack("<H", len(self.headers)) + self.headers if self.headers else b"")
 
     def recipient_list(self):
@@ -80,6 +83,8 @@ class Letter:
             count = number()
             demand(1 <= count <= RECIPIENTS_MAX, "a sealed letter with a wrong count of recipients")
             letter = dataclasses.replace(letter, recipients=tuple(cut.take(8) for _ in range(count)))
+            if flags & SHARED_KEY:  # it is the end of the tail
+                return dataclasses.replace(letter, shared_head=cut.rest[-33 - SLOT * count:])
         else:  # further hosts and names are skipped
             cut.take(8 * number() if flags & 2 else 0)
             for _ in range(number() if flags & 4 else 0):
@@ -90,7 +95,7 @@ class Letter:
 
 def context_of(network_id, publisher, topic, letter):
     return (network_id + publisher + bytes([letter.kind]) + short_text(topic) + letter.question
-            + letter.recipient_list())
+            + (b"" if letter.shared_head else letter.recipient_list()))
 
 
 def keys_of(content_key):
@@ -119,6 +124,17 @@ def seal_headers(context, letter, payload, content_key, headers):
     head = payload[:33 + SLOT * len(letter.recipients)]
     return bindings.crypto_aead_chacha20poly1305_ietf_encrypt(
         headers, LABEL + context + head, HEADERS_NONCE, keys_of(content_key)[0])
+
+
+def shared_head(node_ids, content_key, draw=os.urandom):
+    return b"\2" + keys_of(content_key)[1] + b"".join(slot_for(each, content_key, draw(32)) for each in node_ids)
+
+
+def seal_shared(context, content_key, nonce, headers, text):
+    """The payload for a letter with the head of that content key."""
+    key, _ = keys_of(content_key)
+    return struct.pack("<BQ", 2, nonce) + bindings.crypto_aead_chacha20poly1305_ietf_encrypt(
+        struct.pack("<H", len(headers)) + headers + text, context, struct.pack("<QI", nonce, 0), key)
 
 
 def unseal(context, letter, payload, identity, wants_headers=False):

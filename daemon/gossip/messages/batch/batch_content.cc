@@ -31,8 +31,8 @@ bool BatchContent::read(const wire::BatchHeader& header, std::string_view topic,
     // No ACL matches the empty topic, so only replies and reminders may have it.
     if (letter && letter->kind < Letter::Kind::answer && sections.front().topic.empty())
         return false;
-    // Each sealed payload costs a key exchange, so a batch has only one.
-    return letter && (!letter->is_sealed || payloads.size() == 1);
+    // Each content key costs a key exchange, so a batch has only one.
+    return letter && (!letter->is_sealed || letter->has_shared_key() || payloads.size() == 1);
 }
 
 std::size_t BatchContent::size_of(const Section& section) const {

@@ -6,7 +6,6 @@
 #include "daemon/gossip/messages/batch/opening.h"
 #include "daemon/gossip/messages/batch/portable.h"
 #include "daemon/gossip/statements/clock.h"
-#include "daemon/gossip/types/sealed.h"
 
 namespace hearsay::gossip {
 namespace {
@@ -15,22 +14,6 @@ using namespace std::chrono_literals;
 
 bool is_beyond_words(const Letter* letter) {
     return letter != nullptr && (!letter->more_hosts.empty() || !letter->named.empty());
-}
-
-bool unseal_in(const crypto::NetworkId& network, const Core& core, Delivery& delivery, Bytes& text,
-               Letter& letter) {
-    Bytes headers;
-    auto opened = open_sealed({network, delivery.publisher, delivery.topic, *delivery.letter},
-                              delivery.payload, *core.signer, &headers);
-    if (!opened) return false;
-    text = std::move(*opened);
-    letter = *delivery.letter;
-    letter.headers = std::move(headers);
-    letter.recipients = {first_bytes_of(core.self_id)};
-    if (letter.kind != Letter::Kind::answer) letter.to = {crypto::to_text(core.self_id)};
-    delivery.payload = text;
-    delivery.letter = &letter;
-    return true;
 }
 
 }  // namespace
@@ -76,6 +59,8 @@ void Deliverer::deliver_held(const StoredBatch& batch, bool may_repeat, Instant 
 // Of the batch that was read last. Returns whether any message was delivered.
 bool Deliverer::put_out_sections(const Delivery& first, bool checks_rights) {
     bool has_delivered = false;
+    const bool is_sealed = first.letter != nullptr && first.letter->is_sealed;
+    std::vector<Delivery> sealed;
     for (const Section& section : content_.sections) {
         const auto refused =
             checks_rights ? keeping_.refusal(first.publisher, section.topic) : std::nullopt;
@@ -83,10 +68,12 @@ bool Deliverer::put_out_sections(const Delivery& first, bool checks_rights) {
             core_.count(*refused);
             continue;
         }
-        for_each_message(content_, first, section,
-                         [&](const Delivery& one) { has_delivered |= put_out(one); });
+        for_each_message(content_, first, section, [&](const Delivery& one) {
+            if (is_sealed) return sealed.push_back(one);
+            has_delivered |= put_out(one);
+        });
     }
-    return has_delivered;
+    return sealed.empty() ? has_delivered : put_out_sealed(sealed);
 }
 
 // A question that may repeat is refused, so the mark is as narrow as it can be.
@@ -183,18 +170,29 @@ bool Deliverer::put_out(Delivery delivery) {
         take_route_letter(delivery.publisher, delivery.payload);
         return true;
     }
-    if (delivery.letter != nullptr && delivery.letter->is_sealed) {
-        Letter opened;
-        if (!unseal(delivery, core_.outbox.lend(), opened)) {
-            core_.count(Counter::refused_sealed);
-            return false;
-        }
-        delivery.letter = &core_.outbox.hold(std::move(opened));
-    }
+    if (delivery.letter != nullptr && delivery.letter->is_sealed)
+        return put_out_sealed({&delivery, 1});
     if (is_beyond_words(delivery.letter))
         delivery.letter = &core_.outbox.hold(for_this_host(*delivery.letter));
     core_.outbox.deliver(delivery);
     core_.count(Counter::messages_delivered);
+    return true;
+}
+
+// Puts out all these messages of one letter, or none.
+bool Deliverer::put_out_sealed(std::span<Delivery> messages) {
+    Unsealer unsealer;
+    if (!unsealer.open(core_.network.id, core_.opener, messages)) {
+        core_.count(Counter::refused_sealed, messages.size());
+        return false;
+    }
+    core_.outbox.lend() = std::move(unsealer.text);
+    const Letter& letter = core_.outbox.hold(std::move(unsealer.letter));
+    for (Delivery& one : messages) {
+        one.letter = &letter;
+        core_.outbox.deliver(one);
+    }
+    core_.count(Counter::messages_delivered, messages.size());
     return true;
 }
 
@@ -210,11 +208,6 @@ Letter Deliverer::for_this_host(Letter letter) const {
     letter.more_hosts.clear();
     letter.named.clear();
     return letter;
-}
-
-// Makes `delivery` view `text` and `letter`, which is then addressed to this host alone.
-bool Deliverer::unseal(Delivery& delivery, Bytes& text, Letter& letter) const {
-    return unseal_in(core_.network.id, core_, delivery, text, letter);
 }
 
 // Into replayed_. Rights are those of this moment, as they may have changed since the delivery.
@@ -247,10 +240,12 @@ void Deliverer::load(const DeliveryLog::Entry& entry, std::uint32_t from,
 // False: it was sealed for an identity that this host no longer has.
 bool Deliverer::open_replayed() {
     const Letter* const letter = replayed_.empty() ? nullptr : replayed_.front().letter;
-    if (letter != nullptr && letter->is_sealed &&
-        !unseal(replayed_.front(), replayed_text_, replayed_letter_)) {
-        core_.count(Counter::refused_sealed);
-        return false;
+    if (letter != nullptr && letter->is_sealed) {
+        if (!replay_unsealer_.open(core_.network.id, core_.opener, replayed_)) {
+            core_.count(Counter::refused_sealed, replayed_.size());
+            return false;
+        }
+        for (Delivery& delivery : replayed_) delivery.letter = &replay_unsealer_.letter;
     }
     if (is_beyond_words(letter)) {
         replayed_letter_ = for_this_host(*letter);
@@ -280,7 +275,7 @@ ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::si
     if (step.batch && open_replayed())
         step.messages = replayed_;
     else if (step.batch)
-        step.gap = {ReplayGap::dropped, 1};
+        step.gap = {ReplayGap::dropped, replayed_.size()};
     return step;
 }
 
@@ -315,12 +310,12 @@ std::unique_ptr<const OpenedBatch> Deliverer::open_batch(Bytes bytes,
 bool Deliverer::address_to_self(OpenedBatch& batch) const {
     Letter& letter = batch.letter;
     if (letter.is_sealed) {
-        Letter opened;
-        const bool is_open = unseal_in(former_network_of(batch.bytes).value_or(core_.network.id),
-                                       core_, batch.messages.front(), batch.text, opened);
-        batch.messages.front().letter = &letter;
-        if (!is_open) return false;
-        letter = std::move(opened);
+        Unsealer unsealer;
+        if (!unsealer.open(former_network_of(batch.bytes).value_or(core_.network.id), core_.opener,
+                           batch.messages))
+            return false;
+        batch.text = std::move(unsealer.text);
+        letter = std::move(unsealer.letter);
     }
     if (is_beyond_words(&letter)) letter = for_this_host(letter);
     return true;

@@ -2,6 +2,7 @@
 
 #include "daemon/gossip/direct/links.h"
 #include "daemon/gossip/messages/batch/batch_content.h"
+#include "daemon/gossip/messages/batch/unsealer.h"
 #include "daemon/gossip/messages/delivery/delivered_questions.h"
 #include "daemon/gossip/messages/delivery/deliveries.h"
 #include "daemon/gossip/statements/access/keeping.h"
@@ -111,8 +112,8 @@ private:
                                          Instant now);
     bool put_out_sections(const Delivery& first, bool checks_rights);
     Letter for_this_host(Letter letter) const;
-    bool unseal(Delivery& delivery, Bytes& text, Letter& letter) const;
     bool put_out(Delivery delivery);
+    bool put_out_sealed(std::span<Delivery> messages);
 
     Core& core_;
     ChunkStore& store_;
@@ -135,7 +136,7 @@ private:
     BatchContent content_;  // of the batch that was read last
     std::vector<Delivery> replayed_;
     Bytes replayed_body_;
-    Bytes replayed_text_;  // of a sealed message
+    Unsealer replay_unsealer_;
     Letter replayed_letter_;
 };
 

@@ -46,7 +46,7 @@ bool DirectLetters::push(std::string_view topic, ByteView payload, std::uint32_t
     const std::uint32_t patience_ms = options.letter->patience_ms;
     const bool is_request = options.letter->kind == Letter::Kind::question && patience_ms > 0;
     const std::chrono::milliseconds time(is_request ? patience_ms : lifetime_ms);
-    const std::size_t size = sizeof(DirectLetter) + options.letter->headers.size() + payload.size();
+    const std::size_t size = sizeof(DirectLetter) + options.letter->bulk() + payload.size();
     // A caller that finds no room tries again and again, so this comes before any copy.
     if (!has_room(options.recipients, size)) return false;
     const Recipients recipients = options.recipients;
@@ -207,14 +207,19 @@ void DirectLetters::handle_verdict(std::uint64_t key, bool is_valid) {
 void DirectLetters::read_batch(const crypto::NodeId& sender, std::uint64_t epoch, ByteView body) {
     received_.clear();
     if (!wire::split_direct_body(body, entries_)) return core_.count(Counter::refused_bad_body);
-    // Each sealed letter costs a key exchange, so a batch has only one, as on the flood.
-    bool has_sealed = false;
+    // Each content key costs a key exchange, so a batch has only one, as on the flood.
+    std::optional<Letter> sealed;
+    const auto has_second_key = [&](const Letter& letter) {
+        if (sealed) return !sealed->shares_key_with(letter);
+        sealed = letter;
+        return false;
+    };
     for (const wire::DirectEntry& entry : entries_) {
         std::optional<Letter> letter = decode_letter(entry.letter);
         // No ACL matches the empty topic, so only answers and reminders may have it.
         if (!letter || letter->kind == Letter::Kind::message ||
             entry.topic.empty() == (letter->kind == Letter::Kind::question) ||
-            (letter->is_sealed && std::exchange(has_sealed, true)))
+            (letter->is_sealed && has_second_key(*letter)))
             core_.count(Counter::refused_bad_body);
         else if (const auto refused = keeping_.refusal(sender, entry.topic))
             core_.count(*refused);

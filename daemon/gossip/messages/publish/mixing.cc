@@ -8,15 +8,25 @@ namespace hearsay::gossip {
 // later exchange.
 bool Mixing::is_on(Instant now) {
     if (!has_begun_ && is_catching_up(core_.sync.values)) return false;
-    if (now - looked_at_ >= kLookPause) {
-        looked_at_ = now;
-        has_leaf_ = std::ranges::any_of(membership_.all(), [](const auto& entry) {
-            const Member& member = entry.second;
-            return member.spoken != nullptr && !member.is_gone() &&
-                   member.has_flag(wire::kFlagLeaf);
-        });
-    }
+    look_at_members(now);
     return true;
+}
+
+bool Mixing::may_join_sealed(Instant now) {
+    look_at_members(now);
+    return all_read_shared_keys_;
+}
+
+void Mixing::look_at_members(Instant now) {
+    if (now - looked_at_ < kLookPause) return;
+    looked_at_ = now;
+    has_leaf_ = false;
+    all_read_shared_keys_ = true;
+    for (const auto& [id, member] : membership_.all()) {
+        if (member.spoken == nullptr || member.is_gone()) continue;
+        has_leaf_ |= member.has_flag(wire::kFlagLeaf);
+        all_read_shared_keys_ &= member.has_feature(kFeatureSharedKeys);
+    }
 }
 
 std::optional<std::uint64_t> Mixing::group_of(const Draft& draft) {

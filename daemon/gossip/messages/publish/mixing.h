@@ -39,6 +39,9 @@ public:
     bool is_worthwhile(std::size_t batches) const {
         return !has_leaf_ || batches >= kBesideLeavesMin;
     }
+    // Whether sealed messages with one key may share a batch. A host of 0.6.0 relays such a batch,
+    // but counts it as malformed and, as a hub, sends it to all its leaves. So none may be alive.
+    bool may_join_sealed(Instant now);
     // Drafts of the same group, lifetime and letter may be mixed. nullopt: this one stays alone.
     std::optional<std::uint64_t> group_of(const Draft& draft);
 
@@ -52,6 +55,7 @@ private:
         Instant until;
     };
 
+    void look_at_members(Instant now);
     std::uint64_t hash_of_patterns(const std::string& topic);
 
     Core& core_;
@@ -60,6 +64,7 @@ private:
     Keeping& keeping_;
     bool has_begun_ = false;
     bool has_leaf_ = false;
+    bool all_read_shared_keys_ = false;
     Instant looked_at_{};
     std::deque<Pattern> patterns_;  // oldest first
     std::unordered_map<std::string, std::uint64_t> matched_;  // hash_of_patterns(), by topic

@@ -18,8 +18,8 @@
 namespace hearsay::gossip {
 
 // Messages that local applications have published and that wait to be signed: those of one topic,
-// lifetime and letter share a batch, and with it a signature. A sealed message is a batch of its
-// own. A small batch that leaves takes small ones of other topics with it, as far as Mixing allows.
+// lifetime and letter share a batch, and with it a signature. Sealed ones need the same key too.
+// A small batch that leaves takes small ones of other topics with it, as far as Mixing allows.
 //
 // When a batch leaves: at once while there is credit. Each message that leaves takes one, and one
 // comes back with each `delay`, up to kBurst. Without credit a batch waits for the next, so at most

@@ -11,10 +11,12 @@ double seconds(Duration duration) { return std::chrono::duration<double>(duratio
 // What was said a second ago counts half.
 double faded(double bytes, Duration since) { return bytes * std::exp2(-seconds(since)); }
 
-// Sealed messages and answers can share no batch, so waiting gains them nothing. A lone question
-// could, but its asker usually sends the next one only when it has the answer.
-bool leaves_alone(const Letter& letter, const PublishQueue& queue) {
-    return letter.is_sealed || letter.kind == Letter::Kind::answer || letter.is_about_routes() ||
+// Answers, and sealed messages with keys of their own, can share no batch, so waiting gains them
+// nothing. A lone question could, but its asker usually sends the next one only when it has the
+// answer.
+bool leaves_alone(const Letter& letter, const PublishQueue& queue, Mixing& mixing, Instant now) {
+    if (letter.is_sealed && !(letter.has_shared_key() && mixing.may_join_sealed(now))) return true;
+    return letter.kind == Letter::Kind::answer || letter.is_about_routes() ||
            (letter.kind == Letter::Kind::question && queue.is_empty());
 }
 
@@ -166,8 +168,8 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
     if (options.needs_order) queue_.pin_order(options.program);
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
-                options.letter && leaves_alone(*options.letter, queue_), options.headers,
-                options.is_job ? std::optional(options.job_group) : std::nullopt,
+                options.letter && leaves_alone(*options.letter, queue_, mixing_, now.monotonic),
+                options.headers, options.is_job ? std::optional(options.job_group) : std::nullopt,
                 debt() > kDebtMax ? nullptr : options.further, !options.lifetime);
     return true;
 }

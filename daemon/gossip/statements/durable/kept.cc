@@ -503,7 +503,7 @@ bool Kept::is_for_here(const KeptMessage& message) const {
 std::optional<Bytes> Kept::open(const KeptMessage& message, Bytes* headers) const {
     if (!message.letter.is_sealed) return std::nullopt;
     return open_sealed({core_.network.id, message.publisher, message.topic, message.letter},
-                       message.payload, *core_.signer, headers);
+                       message.payload, core_.opener, headers);
 }
 
 std::optional<crypto::Uid> Kept::order_reported_on(std::string_view topic) {

@@ -10,7 +10,7 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.name = core.self.name;
     presence_.software = core.self.software;
     presence_.tags = core.self.tags;
-    presence_.features = kFeaturesAlways;
+    presence_.features = kFeaturesAlways | kFeatureSharedKeys;
 }
 
 void OwnPresence::handle_timeout(Instant now) {

@@ -1,5 +1,7 @@
 #include "daemon/gossip/types/sealed.h"
 
+#include <set>
+
 #include "crypto/ed25519.h"
 #include "daemon/gossip/types/user_name.h"
 #include "daemon/node/sealing.h"
@@ -21,13 +23,17 @@ public:
         : key_(ground::secret_of(static_cast<std::uint8_t>(number))),
           cheap_(ground::kCryptoSecret, key_.id()) {}
     crypto::NodeId id() const override { return key_.id(); }
-    crypto::Signature sign(ByteView message) const override { return cheap_.sign(message); }
+    crypto::Signature sign(ByteView message) const override {
+        ++signatures;
+        return cheap_.sign(message);
+    }
     std::optional<crypto::Secret> unwrap_key(ByteView slot) const override {
         ++unwrapped;
         return key_.unwrap_key(slot);
     }
 
     mutable std::size_t unwrapped = 0;
+    mutable std::size_t signatures = 0;
 
 private:
     crypto::Ed25519Signer key_;
@@ -114,6 +120,167 @@ struct SealedLan : ground::Lan {
         });
     }
 };
+
+// Seals as the daemon's API does for recipients that open shared keys.
+struct SharingSender {
+    host::SealedLetter seal(host::Sealing sealing, std::string_view text, Instant now = {}) {
+        sealing.shares_key = true;
+        if (auto sealed = keys.seal(sealing, bytes_of(text))) return std::move(*sealed);
+        ++keys_made;
+        host::SealedLetter first = sealed_by(sealing, text);
+        keys.adopt(sealing, first, now);
+        return first;
+    }
+
+    host::SharedKeys keys;
+    std::size_t keys_made = 0;
+};
+
+TEST_CASE("1,000 sealed messages take one key exchange and a few signatures", "[sealed]") {
+    SealedLan lan(4);
+    SharingSender sender;
+    opener(1).signatures = opener(2).unwrapped = opener(4).unwrapped = 0;
+    Texts texts;
+    Texts marked;
+    std::set<Bytes> nonces;
+    for (int i = 0; i < 1000; ++i) {
+        host::Sealing sealing = sealing_for({3, 2});
+        sealing.topic = i % 100 == 0 ? "alarms" : "news";
+        marked.push_back("sealed " + texts.emplace_back(std::to_string(i)));
+        const host::SealedLetter sealed = sender.seal(sealing, texts.back());
+        nonces.emplace(sealed.payload.begin() + 1, sealed.payload.begin() + 9);
+        const PublishOptions options{.lifetime = {}, .letter = sealed.letter, .program = 1};
+        REQUIRE(lan.engine(1).publish(sealing.topic, sealed.payload, options, lan.now()));
+    }
+    lan.run_for(1s);
+    CHECK(lan.replayed(2) == marked);
+    CHECK(lan.replayed(2) == marked);  // a second reader
+    CHECK(lan.payloads(2) == texts);
+    CHECK(lan.payloads(3) == texts);
+    CHECK(lan.payloads(4).empty());
+    CHECK(nonces.size() == 1000);
+    CHECK(sender.keys_made == 1);
+    CHECK(opener(1).signatures <= 10);
+    CHECK(opener(2).unwrapped == 1);
+    CHECK(opener(4).unwrapped == 0);
+
+    // As a backlog stores a batch.
+    const crypto::Uid uid = lan.put(2).deliveries.front().facts.id.uid;
+    const auto stored = lan.engine(2).open_batch(lan.engine(2).export_batch(uid).value(), nullptr);
+    REQUIRE(stored->is_readable);
+    REQUIRE(stored->messages.size() > 1);
+    for (const Delivery& one : stored->messages) CHECK(text_of(one.payload) == texts[one.id.index]);
+    CHECK(opener(2).unwrapped == 1);
+}
+
+TEST_CASE("1,000 sealed requests on a direct link share a key and signatures", "[sealed]") {
+    SealedLan lan(2);
+    SharingSender sender;
+    Letter question;
+    question.kind = Letter::Kind::question;
+    question.patience_ms = 5'000;
+    const std::array to{opener(2).id()};
+    const auto ask = [&](const host::SealedLetter& sealed) {
+        REQUIRE(lan.engine(1).publish("news", sealed.payload, {5s, sealed.letter, 0, {}, to},
+                                      lan.now()));
+    };
+    ask(sealed_by(sealing_for({2}, question), "opens the link"));
+    lan.run_for(1s);
+    opener(1).signatures = opener(2).unwrapped = 0;
+    for (int i = 0; i < 1000; ++i) {
+        ask(sender.seal(sealing_for({2}, question), "shared"));
+        if (i == 500) ask(sealed_by(sealing_for({2}, question), "with a key of its own"));
+    }
+    lan.run_for(1s);
+    REQUIRE(lan.payloads(2).size() == 1002);
+    CHECK(lan.put(2).deliveries.back().facts.is_direct);
+    CHECK(opener(1).signatures <= 50);
+    CHECK(opener(2).unwrapped == 2);
+}
+
+TEST_CASE("a sealed message with its own key costs no key exchange for each reader", "[sealed]") {
+    const auto lifetime = GENERATE(Duration(1min), Duration(2h));
+    SealedLan lan(2);
+    opener(2).unwrapped = 0;
+    lan.send(sealed_by(sealing_for({2}), "one"), lifetime);
+    lan.send(sealed_by(sealing_for({2}), "two"), lifetime);
+    for (int reader = 0; reader < 3; ++reader)
+        CHECK(lan.replayed(2) == Texts{"sealed one", "sealed two"});
+    CHECK(opener(2).unwrapped == 2);
+}
+
+TEST_CASE("a shared key is for one list of whole keys, and for a short time", "[sealed]") {
+    SharingSender sender;
+    const auto head_for = [&](const host::Sealing& sealing) {
+        return sender.seal(sealing, "").letter.shared_head;
+    };
+    const Bytes head = head_for(sealing_for({2, 3}));
+    CHECK(head_for(sealing_for({2, 3})) == head);
+    CHECK_FALSE(sender.keys.seal(sealing_for({2, 3}), {}));  // it is not to share a key
+    host::Sealing alike = sealing_for({2});
+    head_for(alike);
+    alike.recipients.push_back(keys_like(opener(3).id(), 1).front());
+    CHECK(head_for(alike) != head);
+    CHECK(sender.keys_made == 3);
+
+    REQUIRE(sender.keys.next_deadline() == Instant() + host::SharedKeys::kLifetime);
+    sender.keys.expire(Instant() + host::SharedKeys::kLifetime);
+    CHECK_FALSE(sender.keys.next_deadline());
+    const Bytes next = head_for(sealing_for({2, 3}));
+    CHECK(next != head);
+
+    host::Sealing many = sealing_for({});
+    while (many.recipients.size() < host::SharedKeys::kRecipientsMax)
+        many.recipients.push_back(crypto::Ed25519Signer(crypto::random_secret()).id());
+    for (std::size_t slots = 0; slots < host::SharedKeys::kSlotsMax;) {
+        std::ranges::next_permutation(many.recipients);
+        head_for(many);
+        slots += many.recipients.size();
+    }
+    CHECK(head_for(sealing_for({2, 3})) != next);
+}
+
+TEST_CASE("a host remembers a bounded number of slots, also those that fail", "[sealed]") {
+    const crypto::UnwrapCache cache(&opener(2));
+    opener(2).unwrapped = 0;
+    const auto unwrap = [&](std::size_t number) {
+        CHECK_FALSE(cache.unwrap_key(bytes_of(std::to_string(number))));
+    };
+    for (std::size_t i = 0; i <= crypto::UnwrapCache::kSlotsMax; ++i) unwrap(i);
+    unwrap(1);
+    CHECK(opener(2).unwrapped == crypto::UnwrapCache::kSlotsMax + 1);
+    unwrap(0);
+    CHECK(opener(2).unwrapped == crypto::UnwrapCache::kSlotsMax + 2);
+}
+
+TEST_CASE("a message with a shared key opens only unchanged and where it belongs", "[sealed]") {
+    SealedLan lan(3);
+    SharingSender sender;
+    const host::SealedLetter genuine = sender.seal(sealing_for({2, 3}), "secret");
+    std::uint64_t refused = 0;
+    const auto is_refused = [&](const host::SealedLetter& sealed, unsigned from = 1,
+                                std::string_view topic = "news") {
+        lan.send(sealed, {}, from, topic);
+        return lan.payloads(2).empty() && lan.counted(2, Counter::refused_sealed) == ++refused;
+    };
+    CHECK(is_refused(genuine, 3));  // another member signs it as its own
+    CHECK(is_refused(genuine, 1, "other"));
+    for (std::size_t at = 1; at < genuine.payload.size(); ++at) {
+        host::SealedLetter changed = genuine;
+        changed.payload[at] ^= 1U;
+        CHECK(is_refused(changed));
+        changed.payload = Bytes(genuine.payload.data(), genuine.payload.data() + at);
+        CHECK(is_refused(changed));
+    }
+    for (const std::size_t at : {0U, 1U, 33U, 112U}) {  // the version, the check and its slot
+        host::SealedLetter changed = genuine;
+        changed.letter.shared_head.at(at) ^= 1U;
+        CHECK(is_refused(changed));
+    }
+    CHECK(lan.try_send(genuine, 2h).error() == refusals::kNotSealed);
+    lan.send(genuine);
+    CHECK(lan.payloads(2) == Texts{"secret"});
+}
 
 TEST_CASE("a sealed message is delivered and replayed on its recipients alone", "[sealed]") {
     const auto lifetime = GENERATE(Duration(1min), Duration(2h));
@@ -338,6 +505,7 @@ TEST_CASE("keys that begin alike cost no recipient its message", "[sealed]") {
 
     sealed.letter.recipients.assign(100, first_bytes_of(opener(2).id()));
     sealed.payload.resize(crypto::sealed_size(0, 100));
+    crypto::Random().fill(MutableBytes(sealed.payload).subspan(1));  // no two slots are alike
     opener(2).unwrapped = 0;
     lan.send(sealed);
     CHECK(opener(2).unwrapped == kSealedTriesMax);

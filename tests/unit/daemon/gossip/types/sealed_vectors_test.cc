@@ -3,6 +3,7 @@
 #include <numeric>
 
 #include "crypto/ed25519.h"
+#include "daemon/gossip/messages/batch/unsealer.h"
 #include "daemon/gossip/statements/presence.h"
 #include "daemon/gossip/types/sealed.h"
 #include "tests/catch.h"
@@ -48,6 +49,20 @@ TEST_CASE("golden: sealed messages open for their recipients", "[sealed]") {
         CHECK(open_sealed(context, payload, second).has_value() == (name != "answer"));
         CHECK_FALSE(open_sealed(context, payload, publisher));
         CHECK_FALSE(open_sealed(context, sealed_vector("uncommitted.payload"), first));
+
+        const Letter shared = decode_letter(sealed_vector("shared." + name + ".letter")).value();
+        CHECK(encode_letter(shared) == sealed_vector("shared." + name + ".letter"));
+        const Bytes shared_payload = sealed_vector("shared." + name + ".payload");
+        Delivery message;
+        message.publisher = sender;
+        message.topic = topic;
+        message.payload = shared_payload;
+        message.letter = &shared;
+        Unsealer unsealer;
+        CHECK_FALSE(unsealer.open(network, publisher, {&message, 1}));
+        REQUIRE(unsealer.open(network, first, {&message, 1}));
+        CHECK(text_of(message.payload) == "for your eyes");
+        CHECK(crypto::to_hex(message.headers()) == "016e010076");
     }
 }
 
