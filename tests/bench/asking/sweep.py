@@ -75,7 +75,7 @@ WORK_QUEUE = {"retention": "workqueue", "num_replicas": 2}
 FEATURES = {
     "plain": Feature(50_000),
     "addressed": Feature(30_000, ("--to", "{key}")),
-    "sealed": Feature(500, ("--sealed", "--to", "{key}")),
+    "sealed": Feature(30_000, ("--sealed", "--to", "{key}")),
     "headers": Feature(10_000, ("--header", "traceparent=0")),
     "durable": Feature(20_000, subscribe=("--follow=durable",), stream={}, consumer={"max_ack_pending": 8192}),
     "group": Feature(4000, subscribe=None, stream={**WORK_QUEUE, "storage": "memory"}),
