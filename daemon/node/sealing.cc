@@ -1,6 +1,7 @@
 #include "daemon/node/sealing.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "daemon/gossip/types/sealed.h"
 #include "wire/limits.h"

@@ -1,6 +1,7 @@
 #include "daemon/gossip/messages/batch/unsealer.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace hearsay::gossip {
 
