@@ -3,6 +3,7 @@
 Two hosts on loopback have a program each, which is a driver in ../calls. Payloads have 100 bytes.
 
   five  Five publishes in a row, each waiting for its server; with NATS, each is followed by a flush.
+  loop  The same without a pause. The budget for such batches is full at first, and sets the rate after some seconds.
   post  A loop of publishes that do not wait, until its flush returns. The other host has a subscriber.
   lone  One request after the other, to a responder on the other host.
   many  256 requests in flight. Python's blocking calls take no part.
@@ -60,10 +61,10 @@ FILL_MESSAGES = 700_000 * SCALE  # more than the default store of 64 MiB holds
 RECENT_SECONDS = 2.5 * min(SCALE, 1)  # a publisher starts slowly for two seconds after a message of another host
 ANSWER_SECONDS = 60
 TRIES = 3
-CALLS_IN_A_STEP = {"five": 5, "post": 1000, "lone": 1, "many": 1}
+CALLS_IN_A_STEP = {"five": 5, "loop": 5, "post": 1000, "lone": 1, "many": 1}
 # The targets, as multiples of the rate of NATS.
-RATES_MIN = {"post": 0.5, "many": 0.5}
-GO_RATES_MIN = {"post": 1.1, "many": 1.3, "lone": 1.0}
+RATES_MIN = {"loop": 0.5, "post": 0.5, "many": 0.5}
+GO_RATES_MIN = {"loop": 0.5, "post": 1.1, "many": 1.3, "lone": 1.0}
 
 Row = dict[str, Any]
 

@@ -56,6 +56,7 @@ async function measure(client, name, seconds) {
   }
 
   if (name === "five") await repeat(five, PAUSE_MS);
+  else if (name === "loop") await repeat(five);
   else if (name === "post") await repeat(() => client.post(1000)).then(client.flush);
   else await Promise.all(Array.from({ length: name === "many" ? IN_FLIGHT : 1 }, () => repeat(ask)));
   const elapsed = performance.now() - began;

@@ -105,6 +105,8 @@ async def measure(client, case, seconds):
 
     if case == "five":
         await repeat(five, PAUSE)
+    elif case == "loop":
+        await repeat(five)
     elif case == "post":
         await repeat(lambda: client.post(1000))
         await client.flush()

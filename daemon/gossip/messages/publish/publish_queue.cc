@@ -110,7 +110,12 @@ void PublishQueue::add_further(Waiting& waiting, FurtherPayloads& further) {
 }
 
 Instant PublishQueue::due_at(const Waiting& waiting, Duration delay) const {
-    if (is_due(waiting) || credit_ >= 1) return {};
+    if (is_due(waiting)) return {};
+    return std::min(credit_at(delay), early_.allowed_at(message_count_));
+}
+
+Instant PublishQueue::credit_at(Duration delay) const {
+    if (credit_ >= 1) return {};
     return last_left_ + std::chrono::duration_cast<Duration>(delay * stretch_ * (1 - credit_));
 }
 
@@ -118,12 +123,15 @@ Instant PublishQueue::due_at(const Waiting& waiting, Duration delay) const {
 void PublishQueue::spend_credit(std::size_t messages, Duration delay, Instant now) {
     const Duration idle = now - std::exchange(last_left_, now);
     const double earned = delay > Duration{} ? idle / (delay * stretch_) : kBurst;
+    if (credit_ + earned >= kBurst) early_.forget();
     credit_ = std::max(std::min(credit_ + earned, kBurst) - static_cast<double>(messages), 0.0);
 }
 
-void PublishQueue::note_lateness(Duration delay, Instant now) {
-    const Waiting& next = waiting_.front();
-    const Instant due = std::max(due_at(next, delay), next.batch.created.monotonic);
+void PublishQueue::end_wait(Duration delay, Instant now) {
+    if (now < credit_at(delay)) return early_.note_release();
+    const Instant created = waiting_.front().batch.created.monotonic;
+    const Instant due = std::max(credit_at(delay), created);
+    if (created < due) early_.note_wait(message_count_);
     stretch_ = now - due > delay / 4 ? std::min(stretch_ * kStretchGrowth, kStretchMax)
                                      : std::max(stretch_ * kStretchDecay, 1.0);
 }
@@ -132,10 +140,13 @@ std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const Group
     if (waiting_.empty() || due_at(waiting_.front(), delay) > now) return std::nullopt;
     // The delay is over for all that wait, however many batches they are.
     if (!is_due(waiting_.front())) {
-        note_lateness(delay, now);
+        end_wait(delay, now);
         due_to_ = last_number_;
         while (!open_.empty()) close(*open_.begin()->second);
+    } else if (waiting_.front().batch.size() > kMixedMax) {
+        early_.forget();  // a stream that fills its batches must not have the last one cut short
     }
+    early_.charge(1, now);
     const std::uint64_t programs = waiting_.front().programs;
     served_ |= programs;
     const bool may_mix = group_of && waiting_.size() > 1 && waiting_.front().is_small();

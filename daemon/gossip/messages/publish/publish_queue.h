@@ -10,6 +10,7 @@
 
 #include "daemon/gossip/core/rate_limit.h"
 #include "daemon/gossip/messages/batch/draft.h"
+#include "daemon/gossip/messages/publish/early_release.h"
 #include "daemon/gossip/store/busy_topics.h"
 #include "daemon/gossip/types/inputs.h"
 #include "daemon/gossip/types/snapshot.h"
@@ -25,6 +26,7 @@ namespace hearsay::gossip {
 // comes back with each `delay`, up to kBurst. Without credit a batch waits for the next, so at most
 // `delay`, or until it fills kChunksMax chunks. So a few calls in a row never wait, and a stream of
 // messages costs every host one signature check for each `delay` (as Nagle did for TCP, RFC 896).
+// EarlyRelease ends the wait when all who publish are waiting for their replies.
 //
 // Where processors are short, batches leave late; then the delay stretches, up to kStretchMax
 // times, and more messages share what each batch costs every node. With 16 nodes on two cores and
@@ -108,6 +110,7 @@ public:
     // Later batches are full with so many bytes, if that is less than kChunksMax chunks.
     void set_batch_size(std::uint64_t bytes) { batch_size_ = bytes; }
     void set_store_size(std::uint64_t bytes);
+    EarlyRelease& early_release() { return early_; }
     // Later batches leave room for parts of so many bytes, or a full one would become a large one.
     void set_added_bytes(std::size_t bytes) { added_bytes_ = bytes; }
     bool may_separate_topics(Instant now) const { return separations_.can_take(1, now); }
@@ -164,7 +167,8 @@ private:
         return waiting.is_due || waiting.number <= due_to_;
     }
     Instant due_at(const Waiting& waiting, Duration delay) const;
-    void note_lateness(Duration delay, Instant now);
+    Instant credit_at(Duration delay) const;
+    void end_wait(Duration delay, Instant now);
     void spend_credit(std::size_t messages, Duration delay, Instant now);
 
     std::list<Waiting> waiting_;  // in the order they were begun, but for the first
@@ -187,6 +191,7 @@ private:
     std::uint64_t held_ = 0;    // programs: see hold_programs()
     std::uint64_t batch_size_ = UINT64_MAX;
     std::size_t added_bytes_ = 0;
+    EarlyRelease early_;
     Instant last_left_;
     double credit_ = kBurst;  // as of last_left_
     double stretch_ = 1;      // of the delay

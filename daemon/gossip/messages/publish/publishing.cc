@@ -137,6 +137,7 @@ void PublishGate::configure() {
     const std::uint64_t rate = core_.config.flood.rate;
     queue_.set_batch_size(rate == 0 ? UINT64_MAX : rate / 16);
     queue_.set_store_size(core_.config.limits.store);
+    queue_.early_release().configure(core_.config);
 }
 
 void PublishGate::pay(Instant now) {
@@ -230,6 +231,8 @@ std::optional<PublishGate::Hold> PublishGate::find_hold_of_programs(
 
 std::optional<Draft> PublishGate::take(Instant now) {
     pay(now);
+    const std::uint64_t verified = core_.counters[Counter::batches_verified];
+    queue_.early_release().charge(verified - std::exchange(verified_, verified), now);
     const Instant lately = now - kQuietFor;
     core_.has_quiet_publishers = passed_at_ >= lately || pace_.has_quiet(lately, now);
     hold_.reset();

@@ -149,7 +149,7 @@ public:
 
     PublishGate(Core& core, PublishPace& pace, Backpressure& backpressure, Fetch& fetch,
                 Throttle& throttle, Mixing& mixing);
-    // flood.rate may have changed.
+    // flood.rate or the limits may have changed.
     void configure();
 
     // False: there is no room.
@@ -201,6 +201,7 @@ private:
     std::size_t passes_ = 0;  // since the last turn
     double owed_ = 0;         // bytes, as of paid_at_; below zero: saved up
     Instant paid_at_{};
+    std::uint64_t verified_ = 0;  // batches of other hosts that EarlyRelease has been charged
 };
 
 }  // namespace hearsay::gossip

@@ -78,6 +78,8 @@ func (c client) measure(name string, seconds float64) map[string]any {
 	switch name {
 	case "five":
 		took, err = repeat(times(5, c.publish), 1, pause, until)
+	case "loop":
+		took, err = repeat(times(5, c.publish), 1, 0, until)
 	case "post":
 		if took, err = repeat(times(1000, c.post), 1, 0, until); err == nil {
 			err = c.flush()

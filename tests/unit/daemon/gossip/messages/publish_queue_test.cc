@@ -66,7 +66,8 @@ TEST_CASE("further payloads join a batch as far as they have come and fit", "[pu
     CHECK(queue.size() == PublishQueue::kMessagesMax);
 }
 
-TEST_CASE("a hundred calls in a row never wait, and a longer loop is paced", "[publish]") {
+TEST_CASE("a hundred calls in a row never wait, and beyond them a loop needs early release",
+          "[publish]") {
     Scene scene;
     CHECK(scene.call_in_a_row(100, kStart) == kStart);
     CHECK(scene.call_in_a_row(1000, kStart) == kStart + 1000 * kDelay);
