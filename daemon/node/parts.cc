@@ -350,7 +350,7 @@ void Node::Parts::save_changes(std::string_view awaited_file) {
         state.save_decisions(engine->save_decisions());
     write_kept();
     if (engine->take_values_changed(awaited_file == "values") && network)
-        state.save_values(engine->save_values());
+        state.patch_values(engine->save_values());
 }
 
 void Node::Parts::write_kept() {

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <cerrno>
+#include <charconv>
 
 #include "base/byte_io.h"
 #include "crypto/hash.h"
@@ -85,18 +86,28 @@ Bytes state_content(std::string_view kind, ByteView content) {
     return whole;
 }
 
+std::optional<ByteView> take_state(ByteView& bytes, std::string_view kind) {
+    const std::string_view text = text_of(bytes);
+    const std::string_view line = text.substr(0, text.find('\n') + 1);
+    const std::string_view number = line.substr(line.find(' ', line.find(' ') + 1) + 1);
+    std::size_t size = 0;
+    std::from_chars(number.data(), number.data() + number.size(), size);
+    if (size > bytes.size() - line.size()) return std::nullopt;
+    const ByteView content = bytes.subspan(line.size(), size);
+    if (line != first_line(kind, content)) return std::nullopt;
+    bytes = bytes.subspan(line.size() + size);
+    return content;
+}
+
 Result<Bytes, StateFileError> read_state(const std::string& path, std::string_view kind,
                                          std::size_t size_max) {
     const auto whole = read_file(path, size_max + kFirstLineMax);
     if (!whole) return whole.error();
     if (whole->empty()) return StateFileError::empty;
-    const auto newline = std::find(whole->begin(), whole->end(), '\n');
-    if (newline == whole->end()) return StateFileError::damaged;
-    const auto line_size = static_cast<std::size_t>(newline - whole->begin()) + 1;
-    const ByteView content = ByteView(*whole).subspan(line_size);
-    if (text_of(ByteView(*whole).first(line_size)) != first_line(kind, content))
-        return StateFileError::damaged;
-    return Bytes(content.begin(), content.end());
+    ByteView rest = *whole;
+    const auto content = take_state(rest, kind);
+    if (!content || !rest.empty()) return StateFileError::damaged;
+    return Bytes(content->begin(), content->end());
 }
 
 }  // namespace hearsay::host

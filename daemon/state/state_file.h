@@ -33,6 +33,8 @@ Result<Bytes, StateFileError> read_file(const std::string& path, std::size_t siz
 
 // What such a file holds.
 Bytes state_content(std::string_view kind, ByteView content);
+// Removes one state_content() from the front of `bytes` and returns its content. nullopt: damaged.
+std::optional<ByteView> take_state(ByteView& bytes, std::string_view kind);
 Result<Bytes, StateFileError> read_state(const std::string& path, std::string_view kind,
                                          std::size_t size_max);
 

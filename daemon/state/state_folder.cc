@@ -334,9 +334,24 @@ Bytes StateFolder::decisions() { return read("decisions", kSavedMax).value_or(By
 
 void StateFolder::save_decisions(ByteView saved) { write("decisions", saved); }
 
-Bytes StateFolder::values() { return read("values", kSavedMax).value_or(Bytes{}); }
+Bytes StateFolder::values() {
+    auto found = PatchedFile::read(path("values"), "values", kSavedMax);
+    if (found && found->has_damaged_patch) tell_loss("values", "has lost its last changes");
+    if (!found && found.error() != StateFileError::not_there)
+        tell_loss("values", explain(found.error()));
+    return found ? std::move(found->content) : Bytes{};
+}
 
-void StateFolder::save_values(ByteView saved) { write("values", saved); }
+void StateFolder::save_values(ByteView saved) {
+    values_file_.reset();
+    write("values", saved);
+}
+
+void StateFolder::patch_values(Bytes saved) {
+    if (!values_file_) values_file_ = std::make_shared<PatchedFile>("values");
+    writer_.add({path("values"), std::move(saved), false, values_file_});
+    if (!is_aside_) writer_.flush();
+}
 
 Bytes StateFolder::hosts() { return read("hosts", kSavedMax).value_or(Bytes{}); }
 

@@ -27,7 +27,7 @@ namespace hearsay::host {
 //     seeds      hosts given with `network join --seed`
 //     readers    the places of programs that read under a name: daemon/api/readers has it
 //     decisions  who belongs to the network, as its keeper has signed it
-//     values     what this host says about keys
+//     values     what this host says about keys; a PatchedFile
 //     kept       messages that live for more than an hour: KeptFile has it
 //     hosts      the roll: every host that was seen and not forgotten
 //     tags       those of `tags set`, KEY=VALUE on each line; they outlast every network
@@ -91,7 +91,10 @@ public:
     // Neighbours tell a host again what it has lost, but perhaps not its keeper.
     void save_decisions(ByteView saved);
     Bytes values();
+    // Leaves no patches in the file, so that the last release can read it after a clean stop.
     void save_values(ByteView saved);
+    // May append only what has changed.
+    void patch_values(Bytes saved);
     std::string kept_file() const { return path("kept"); }
     Bytes hosts();
     // Whether there has ever been a host on the roll, also if all are forgotten now.
@@ -148,6 +151,7 @@ private:
     std::uint64_t last_epoch_ = 0;
     std::string problem_;
     std::pair<std::string, std::size_t> refused_{path("probe"), 0};  // the file and its size
+    std::shared_ptr<PatchedFile> values_file_;  // the thread that writes it may hold it longer
     StateWriter writer_;
     bool is_aside_ = false;
 };

@@ -31,10 +31,14 @@ struct StateWriter::Batch {
 };
 
 std::string StateWriter::apply(const Change& change) {
-    const std::error_code error =
-        change.content
-            ? os::replace_file(change.path, text_of(*change.content), 0600, os::Durability::synced)
-            : os::remove_file(change.path);
+    std::error_code error;
+    if (!change.content)
+        error = os::remove_file(change.path);
+    else if (change.patched)
+        error = change.patched->write(change.path, *change.content);
+    else
+        error =
+            os::replace_file(change.path, text_of(*change.content), 0600, os::Durability::synced);
     return error ? "cannot write " + change.path + ": " + error.message() : "";
 }
 

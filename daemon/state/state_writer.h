@@ -9,6 +9,7 @@
 
 #include "base/bytes.h"
 #include "daemon/loop/background.h"
+#include "daemon/state/patched_file.h"
 
 namespace hearsay::host {
 
@@ -31,6 +32,7 @@ public:
         std::string path;
         std::optional<Bytes> content;  // none: the file is removed
         bool is_ordered = false;
+        std::shared_ptr<PatchedFile> patched{};  // if set, it frames and writes the content
     };
     // On this thread. Returns why it failed, or nothing.
     static std::string apply(const Change& change);
