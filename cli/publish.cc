@@ -38,8 +38,8 @@ using Clock = std::chrono::steady_clock;
 // Input is gathered up to here, and a pipe is to hold as much while a request is open. A socket
 // takes that much at once, so a daemon that stops seldom gets half of a request.
 constexpr std::size_t kGatheredMax = std::size_t{128} << 10;
-// Key exchanges for one request: each line takes one, and one more for each recipient. The daemon
-// is silent until it has done all.
+// Key exchanges for one request. A line that cannot share a key takes one, and one more for each
+// recipient. The daemon is silent until it has done all.
 constexpr std::size_t kSealingsMax = 512;
 // How long lines wait for a daemon that is restarted: longer than an upgrade takes.
 constexpr auto kAwayMax = std::chrono::minutes(1);

@@ -336,10 +336,13 @@ void StateFolder::save_decisions(ByteView saved) { write("decisions", saved); }
 
 Bytes StateFolder::values() {
     auto found = PatchedFile::read(path("values"), "values", kSavedMax);
-    if (found && found->has_damaged_patch) tell_loss("values", "has lost its last changes");
-    if (!found && found.error() != StateFileError::not_there)
-        tell_loss("values", explain(found.error()));
-    return found ? std::move(found->content) : Bytes{};
+    if (!found) {
+        const StateFileError error = found.error();
+        if (error != StateFileError::not_there) tell_loss("values", explain(error));
+        return {};
+    }
+    if (found->has_damaged_patch) tell_loss("values", "has lost its last changes");
+    return std::move(found->content);
 }
 
 void StateFolder::save_values(ByteView saved) {

@@ -79,10 +79,11 @@ bool may_predate_join(const StoredBatch& batch, const Progress::Entry& progress)
             seq <= std::max(progress.offline_to, progress.probably_old_to));
 }
 
-// A gap has one reason, but `unknown_id` stands for any loss.
+// A gap has one reason, but `unknown_id` stands for any loss. The count of `dropped` is an upper
+// bound, so there is none if the gap includes batches that the log has forgotten.
 bool extend_gap(Gap& gap, const Gap& more) {
     if (gap && gap.reason != more.reason && gap.reason != ReplayGap::unknown_id) return false;
-    gap.add(more);
+    if (gap.reason != ReplayGap::dropped || gap.missed > 0) gap.add(more);
     return true;
 }
 
@@ -377,8 +378,10 @@ const DeliveryLog::Entry* Deliveries::next_entry(Cursor& cursor, const ReplayFil
     const std::uint64_t lost =
         first_new < next ? log.last_lost(first_new, cursor.began_, filter.may_want) : 0;
     cursor.told_to_ = std::max(cursor.told_to_, lost);
-    if (lost > 0 || (!unfinished.empty() && *unfinished.begin() < next))
+    if (lost > 0 || (!unfinished.empty() && *unfinished.begin() < next)) {
         cursor.gap_.add({ReplayGap::dropped, 0});
+        if (cursor.gap_.reason == ReplayGap::dropped) cursor.gap_.missed = 0;
+    }
     unfinished.erase(unfinished.begin(), unfinished.lower_bound(next));
     cursor.position_ = position_at(next);
     return nullptr;

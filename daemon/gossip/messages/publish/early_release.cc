@@ -30,8 +30,11 @@ void EarlyRelease::note_wait(std::size_t gathered) {
     }
 }
 
-void EarlyRelease::charge(std::uint64_t batches, Instant now) {
-    const Duration price = interval_ * static_cast<Duration::rep>(batches);
+void EarlyRelease::charge(std::uint64_t batches, std::uint64_t bytes, Instant now) {
+    const auto count = static_cast<double>(batches);
+    const double stored = count * kBatchOverhead + static_cast<double>(bytes);
+    const auto price = std::chrono::duration_cast<Duration>(
+        interval_ * std::max(count, stored / kStoreBytesPerBatch));
     paid_at_ = std::min(std::max(paid_at_, now - kSavedMax) + price, now + kDebtMax);
 }
 

@@ -28,9 +28,10 @@ public:
     static constexpr std::size_t kRunMax = 1024;
     // Batches a second. At about 100 us for a check they take a fifth of a core on each host.
     static constexpr double kRateMax = 2000;
-    // The budget's rate lets batches of this size expire before they fill the store. A batch with
-    // one message of 100 bytes takes about 650.
+    // The budget's rate lets batches of this size expire before they fill the store, and a larger
+    // one is charged by its size. A batch takes about kBatchOverhead beside its messages.
     static constexpr double kStoreBytesPerBatch = 768;
+    static constexpr double kBatchOverhead = 550;
     // So much of the rate can be saved up: at most half of the PublisherOrder::kHeldMax batches
     // that can wait behind a lost one.
     static constexpr Duration kSavedMax = std::chrono::seconds(4);
@@ -45,7 +46,7 @@ public:
     void note_release() { --left_in_run_; }
     // The publishers have changed their ways, so the next batches wait again.
     void forget() { expected_ = left_in_run_ = 0; }
-    void charge(std::uint64_t batches, Instant now);
+    void charge(std::uint64_t batches, std::uint64_t bytes, Instant now);
 
 private:
     std::size_t expected_ = 0;  // messages

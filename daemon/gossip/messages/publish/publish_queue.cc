@@ -146,7 +146,7 @@ std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const Group
     } else if (waiting_.front().batch.size() > kMixedMax) {
         early_.forget();  // a stream that fills its batches must not have the last one cut short
     }
-    early_.charge(1, now);
+    early_.charge(1, waiting_.front().batch.size(), now);
     const std::uint64_t programs = waiting_.front().programs;
     served_ |= programs;
     const bool may_mix = group_of && waiting_.size() > 1 && waiting_.front().is_small();

@@ -166,7 +166,9 @@ bool PublishGate::push(std::string_view topic, ByteView payload, std::uint32_t l
         (payload.size() > PublishQueue::kShortMax || busy_.is_busy(topic) || passes_ == kPassesMax))
         return false;
     if (routes != nullptr) queue_.set_added_bytes(routes->added_bytes_max());
-    if (options.needs_order) queue_.pin_order(options.program);
+    // Sealed messages keep their order, however often the recipients change.
+    if (options.needs_order || (options.letter && options.letter->is_sealed))
+        queue_.pin_order(options.program);
     queue_.push(topic, payload, lifetime_ms, ticket, now,
                 options.letter ? encode_letter(*options.letter) : Bytes(), options.program,
                 options.letter && leaves_alone(*options.letter, queue_, mixing_, now.monotonic),
@@ -234,7 +236,9 @@ std::optional<PublishGate::Hold> PublishGate::find_hold_of_programs(
 std::optional<Draft> PublishGate::take(Instant now) {
     pay(now);
     const std::uint64_t verified = core_.counters[Counter::batches_verified];
-    queue_.early_release().charge(verified - std::exchange(verified_, verified), now);
+    const std::uint64_t received = core_.counters[Counter::bytes_received];
+    queue_.early_release().charge(verified - std::exchange(verified_, verified),
+                                  received - std::exchange(received_, received), now);
     const Instant lately = now - kQuietFor;
     core_.has_quiet_publishers = passed_at_ >= lately || pace_.has_quiet(lately, now);
     hold_.reset();

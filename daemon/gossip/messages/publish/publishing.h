@@ -201,7 +201,9 @@ private:
     std::size_t passes_ = 0;  // since the last turn
     double owed_ = 0;         // bytes, as of paid_at_; below zero: saved up
     Instant paid_at_{};
-    std::uint64_t verified_ = 0;  // batches of other hosts that EarlyRelease has been charged
+    // What EarlyRelease has been charged for other hosts: batches, and bytes of any kind.
+    std::uint64_t verified_ = 0;
+    std::uint64_t received_ = 0;
 };
 
 }  // namespace hearsay::gossip

@@ -37,7 +37,7 @@ struct PublisherStage : ground::Stage {
             elapsed = std::max(elapsed, arrives ? arrivals.begin()->first : due);
             if (arrives) {
                 options.program = arrivals.extract(arrivals.begin()).mapped();
-                REQUIRE(gate.push("t", Bytes(100), 60'000, options, options.program,
+                REQUIRE(gate.push("t", Bytes(size), 60'000, options, options.program,
                                   ground::after(pushed_at = elapsed)));
             }
             const auto verified = static_cast<std::uint64_t>(elapsed * others_rate / 1s);
@@ -68,6 +68,7 @@ struct PublisherStage : ground::Stage {
     std::multimap<Duration, std::uint8_t> arrivals;
     Duration elapsed{};
     int others_rate = 0;  // batches a second
+    std::size_t size = 100;  // of each message
     std::size_t batches = 0;
     std::size_t waits = 0;  // batches that left later than their last message came
 };
@@ -115,6 +116,11 @@ TEST_CASE("an endless blocking loop stays within the limits of receivers", "[pub
         stage.run_blocking(1, limits.store / 650);  // so many batches fill it
         CHECK(stage.elapsed > stage.core.config.flood.lifetime);
         CHECK(stage.elapsed < 2 * stage.core.config.flood.lifetime);
+    }
+    SECTION("larger messages do so too") {
+        stage.size = GENERATE(1000U, 2000U);
+        stage.run_blocking(1, limits.store / (stage.size + 450));
+        CHECK(stage.elapsed > stage.core.config.flood.lifetime * 9 / 10);
     }
     SECTION("a large store does not raise the rate, nor the burst, without a bound") {
         limits.store = 1U << 30;
