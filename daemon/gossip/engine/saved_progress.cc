@@ -3,6 +3,7 @@
 #include "base/byte_io.h"
 #include "crypto/hash.h"
 #include "daemon/gossip/messages/batch/delivery_frames.h"
+#include "daemon/gossip/statements/clock.h"
 
 namespace hearsay::gossip {
 namespace {

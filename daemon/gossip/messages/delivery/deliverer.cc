@@ -172,7 +172,7 @@ bool Deliverer::put_out(Delivery delivery) {
     }
     if (delivery.letter != nullptr && delivery.letter->is_sealed)
         return put_out_sealed({&delivery, 1});
-    if (is_beyond_words(delivery.letter))
+    if (delivery.letter != nullptr && is_beyond_words(delivery.letter))
         delivery.letter = &core_.outbox.hold(for_this_host(*delivery.letter));
     core_.outbox.deliver(delivery);
     core_.count(Counter::messages_delivered);
