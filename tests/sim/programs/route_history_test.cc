@@ -263,10 +263,11 @@ TEST_CASE_METHOD(RoutedScene,
 TEST_CASE("a group that two hosts begin at once does no routed job that only one of them had",
           "[sim][programs][routes]") {
     RoutedScene scene;
-    scene.publish("jobs");
-    scene.network.run_for(5s);
-    // Hosts outside the route hear of its head only now and then.
-    const std::size_t earlier = scene.publish("jobs");
+    // Hosts outside the route hear of its head only now and then, so the age of that head varies.
+    const std::size_t count = GENERATE(2U, 3U, 4U, 5U);
+    CAPTURE(count);
+    std::size_t earlier = 0;
+    for (std::size_t i = 0; i < count; ++i) earlier = scene.publish("jobs");
     scene.start({RoutedScene::Kind::worker, scene.hosts_with(earlier).back(), {"jobs"}});
     scene.start({RoutedScene::Kind::worker, scene.hosts_without(earlier).back(), {"jobs"}});
     scene.network.run_for(1s);
