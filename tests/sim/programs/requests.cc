@@ -4,6 +4,9 @@ namespace hearsay::sim {
 namespace {
 
 constexpr const char* kRequestTopic = "price";
+// Publishers have the connections 1 to 3. With one of those, a request would wait behind all the
+// messages of that program, as a connection keeps its order.
+constexpr std::uint8_t kAskingConnection = 4;
 
 std::string payload_of(std::size_t number, std::size_t size) {
     std::string payload = std::to_string(number);
@@ -65,7 +68,7 @@ std::optional<gossip::Refusal> Asker::send(Connection& connection, gossip::Lette
     letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
     return connection.daemon().publish(
         kRequestTopic, bytes_of(payload_of(*number_, plan_.size)),
-        {host::letter_lifetime(patience), std::move(letter), 1, {}, recipients}, ticket);
+        {host::letter_lifetime(patience), std::move(letter), kAskingConnection, {}, recipients}, ticket);
 }
 
 void Asker::begin(Connection& connection) {

@@ -203,12 +203,14 @@ void PublishQueue::mix_into(Draft& draft, const GroupOf& group_of, Instant now) 
     }
 }
 
-// The first that fits and has no batch of its topic or its programs before it.
+// The first that fits and has no batch of its topic or its programs before it. The search
+// has no limit, since a program that changes topics can have thousands of batches before the only
+// one of another program. It ends when it has met every program.
 template <typename Fits>
-PublishQueue::Place PublishQueue::first_free(const Fits& fits, std::size_t looks) {
+PublishQueue::Place PublishQueue::first_free(const Fits& fits) {
     std::uint64_t before = 0;
-    for (Place place = waiting_.begin();
-         place != waiting_.end() && looks-- > 0 && (programs_ & ~before) != 0; ++place) {
+    for (Place place = waiting_.begin(); place != waiting_.end() && (programs_ & ~before) != 0;
+         ++place) {
         const auto has_its_topic = [&](const Waiting& other) {
             return other.batch.topic == place->batch.topic;
         };
@@ -243,8 +245,7 @@ void PublishQueue::hold_programs(const std::function<bool(const Draft&)>& has_to
 }
 
 Instant PublishQueue::overtake_held(Duration delay, Instant now) {
-    const Place next =
-        first_free([&](const Waiting& one) { return (one.programs & held_) == 0; }, SIZE_MAX);
+    const Place next = first_free([&](const Waiting& one) { return (one.programs & held_) == 0; });
     if (next == waiting_.end()) return Instant::max();
     if (next == waiting_.begin()) return now;
     if (const Instant due = due_at(*next, delay); due > now) return due;

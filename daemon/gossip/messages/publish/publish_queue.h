@@ -54,7 +54,7 @@ public:
     // Bytes of payloads. A batch with more is worth a signature of its own.
     static constexpr std::size_t kMixedMax = 16'384;
     static constexpr std::size_t kShortMax = 2048;  // bytes of a batch's payloads
-    // Batches that are looked at for one that may overtake.
+    // Batches that are looked at for one that may be mixed in, or that has to wait.
     static constexpr std::size_t kLookedMax = 1024;
     // A batch that has waited longer is dated when it leaves, or it might leave expired.
     static constexpr Duration kDatedAgainAfter = std::chrono::milliseconds(250);
@@ -158,7 +158,7 @@ private:
     void close(Waiting& waiting);
     void make_due(Waiting& waiting);
     template <typename Fits>
-    Place first_free(const Fits& fits, std::size_t looks = kLookedMax);
+    Place first_free(const Fits& fits);
     void charge(const Draft& batch, std::uint64_t programs, Instant now);
     void pass_turn();
     Draft remove(Place place, Instant now);

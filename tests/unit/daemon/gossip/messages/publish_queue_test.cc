@@ -116,6 +116,16 @@ TEST_CASE("programs take turns, and each program and each topic keeps its order"
     CHECK(scene.take(0s) == Batches{{1}, {4}, {2}, {3}, {5}, {6}});
 }
 
+TEST_CASE("a program gets its turn behind thousands of batches of another", "[publish]") {
+    Scene scene;
+    for (int i = 0; i < 5000; ++i) scene.push_by(1, i % 2 == 0 ? "logs/a" : "logs/b", 3000);
+    scene.push_by(2, "table", 3000);
+    scene.push_by(3, "alarm", 10);
+    CHECK(scene.queue.take_short(BusyTopics(), kStart).value().topic == "alarm");
+    CHECK(scene.queue.take(kDelay, kStart).value().topic == "logs/a");
+    CHECK(scene.queue.take(kDelay, kStart + kDelay).value().topic == "table");
+}
+
 TEST_CASE("a program that changes topics keeps its order, and still waits for company",
           "[publish]") {
     Scene scene;
