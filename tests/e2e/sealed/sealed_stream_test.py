@@ -2,6 +2,7 @@
 import json
 import unittest
 
+from support.harness import Case, key_of
 from support.python_client import hearsay
 from support.sealing import Bystander, SharedNetwork, new_marker, places_with, publish_sealed
 from support.waiting import eventually
@@ -96,6 +97,20 @@ class Stream(SharedNetwork):
             self.assertLess(publish_sealed(self.keeper, PAYLOADS[:300], topic="grouped", to=self.to), 30)
             eventually(lambda: len(done) >= 300, "the jobs")
         self.assertCountEqual(done, PAYLOADS[:300])
+
+
+class SmallStore(Case):
+    def test_sealed_messages_keep_their_order_when_the_recipients_alternate(self):
+        """Each is a batch of its own, and a store of 1 MiB has a budget of 512 such batches."""
+        a, b, c = self.network_of("a", "b", "c", config='[limits]\nstore = "1MiB"\n')
+        reader = self.enterContext(b.api())
+        reader.call("subscribe", topics=["stream"], ordered=True)
+        payloads, keys = [b"%d" % number for number in range(2000)], [key_of(b), key_of(c)]
+        with hearsay.Client(path=f"{a.folder}/api") as client:
+            for number, payload in enumerate(payloads):
+                client.post("stream", payload, to=keys[:1 + number % 2], sealed=True)
+            client.flush()
+        self.assertEqual([reader.next_event("message")[1] for _ in payloads], payloads)
 
 
 if __name__ == "__main__":
