@@ -343,6 +343,7 @@ std::optional<PublishTicket> Engine::ping(const crypto::NodeId& member, Now now)
 }
 
 void Engine::leave(bool has_seeds) {
+    parts_->deliverer.history().mark_stop();
     parts_->departure.begin(has_seeds);
     parts_->is_due_now = true;
 }

@@ -1,6 +1,7 @@
 // The default lifetime costs no reader a message that its own host has had.
 #include <numeric>
 
+#include "daemon/gossip/messages/delivery/delivery_log.h"
 #include "tests/catch.h"
 #include "tests/sim/load/workload.h"
 #include "tests/sim/programs/hosts.h"
@@ -162,6 +163,42 @@ TEST_CASE("after a crash, what is in a backlog does not come a second time from 
     shop.network.connect(1, shop.network.node(0).at);
     shop.network.run_for(10s);
     CHECK(shop.received() == Shop::first(11));
+}
+
+TEST_CASE("on a quiet network, a name gets the gap of a crash only once",
+          "[sim][programs][backlog]") {
+    const std::size_t count = GENERATE(0U, 1U);
+    const bool is_back_before_stop = GENERATE(false, true);
+    CAPTURE(count, is_back_before_stop);
+    Shop shop;
+    shop.publish(count, 1h);
+    CHECK(shop.received() == Shop::first(count));
+    shop.set_stopped(!is_back_before_stop);
+    shop.network.kill(1);
+    shop.network.restart(1);
+    shop.network.run_for(30s);
+    shop.restart_all();
+    for (int round = 0; round < 2; ++round) {
+        CHECK(shop.received() == Shop::first(count));
+        CHECK(shop.gaps() == 1);
+        shop.restart_all();
+    }
+}
+
+TEST_CASE("a name that returns long after a clean restart gets no gap for other topics",
+          "[sim][programs][backlog][flood]") {
+    Shop shop(ReaderHistory::Kind::durable, GENERATE(false, true));
+    shop.publish(1);
+    CHECK(shop.received() == Shop::first(1));
+    shop.set_stopped(true);
+    shop.restart_all();
+    for (std::size_t i = 0; i <= gossip::DeliveryLog::kRemembered; ++i) {
+        shop.hosts.publish({1, "debug", Shop::kLifetime});
+        shop.network.run_for(4ms);
+    }
+    shop.publish(1);
+    CHECK(shop.received() == Shop::Numbers{0, gossip::DeliveryLog::kRemembered + 2});
+    CHECK(shop.gaps() == 0);
 }
 
 TEST_CASE("a failing disk does not hold up a reader with a backlog", "[sim][programs][backlog]") {

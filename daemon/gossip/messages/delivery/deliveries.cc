@@ -200,6 +200,21 @@ void Deliveries::add_loss(const MissedBatches& missed, Instant now) {
     ordered_.add(entry, now);
 }
 
+void Deliveries::mark_stop() {
+    const auto ends_in_doubt = [](const DeliveryLog& log) {
+        return log.entries().empty() || log.entries().back().is_displaced;
+    };
+    if (!restarted_at_ || !(ends_in_doubt(arrived_) || ends_in_doubt(ordered_))) return;
+    DeliveryLog::Entry entry;
+    core_.random.fill(entry.uid.bytes);
+    entry.slot = DeliveryLog::kNoSlot;
+    entry.message_count = 1;
+    entry.deadline = now_;
+    entry.arrived_number = arrived_.end();
+    arrived_.add(entry, now_);
+    ordered_.add(entry, now_);
+}
+
 void Deliveries::note_search(const StreamKey& key, wire::NumberRange page, const RangeSet& offered,
                              bool have_all_answered, Instant now) {
     // A route's batches are with its members, of whom the neighbours know nothing.

@@ -62,6 +62,10 @@ public:
     void note_withdrawn(const crypto::Uid& kept);
     // Readers get ReplayGap::never_came at this place.
     void add_loss(const MissedBatches& missed, Instant now);
+    // The daemon is about to stop cleanly. If nothing new has come since a crash, this adds an
+    // entry without messages. Durable subscriptions resume there, and get the crash's gap no second
+    // time.
+    void mark_stop();
     void note_skipped() { order_.note_skipped(); }
     PublisherOrder& order() { return order_; }
     Refetch& refetch() { return refetch_; }

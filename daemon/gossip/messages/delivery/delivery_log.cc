@@ -13,7 +13,11 @@ void DeliveryLog::add(Entry entry, Instant now) {
     entry.at = entries_.empty() ? now : std::max(now, entries_.back().at);
     entries_.push_back(std::move(entry));
     if (on_placed) on_placed(entries_.back());
-    while (entries_.size() > kRemembered && forget(entries_.front(), now)) entries_.pop_front();
+    while (entries_.size() > kRemembered) {
+        const auto oldest = entries_.begin() + (entries_.front().number == last_restored_ ? 1 : 0);
+        if (!forget(*oldest, now)) break;
+        entries_.erase(oldest);
+    }
     // One that lives long keeps those behind it from being forgotten above.
     if (entries_.size() <= 2 * (store_.size() + awaited_count_ + kept_count_ + kRemembered)) return;
     const std::uint64_t kept_from = end_ - std::min<std::uint64_t>(kRemembered, end_);
@@ -26,7 +30,7 @@ void DeliveryLog::add(Entry entry, Instant now) {
 }
 
 std::uint64_t DeliveryLog::restore(Entry entry) {
-    entry.number = end_++;
+    last_restored_ = entry.number = end_++;
     awaited_count_ += entry.is_awaited ? 1 : 0;
     return entries_.emplace_back(std::move(entry)).number;
 }
@@ -53,6 +57,7 @@ void DeliveryLog::write_off(std::uint64_t number) {
 
 // Whether it may go; notes what is lost with it.
 bool DeliveryLog::forget(const Entry& entry, Instant now) {
+    if (entry.number == last_restored_) return false;
     if (entry.is_kept ? is_held_(entry.uid) : batch_of(entry) != nullptr) return false;
     if ((entry.is_awaited && entry.deadline > now) || (has_copy && has_copy(entry))) return false;
     TopicSummary& lost = entry.deadline > now ? evicted_ : expired_;

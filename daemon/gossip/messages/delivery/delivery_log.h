@@ -3,8 +3,8 @@
 #include <deque>
 #include <functional>
 
-#include "daemon/gossip/store/topic_summary.h"
 #include "daemon/gossip/store/chunk_store.h"
+#include "daemon/gossip/store/topic_summary.h"
 
 namespace hearsay::gossip {
 
@@ -12,7 +12,8 @@ namespace hearsay::gossip {
 // holds names, the chunk store holds the batches.
 //
 // Remembered are all that are still stored or kept, and the last kRemembered in any case, so that
-// an application that comes back can name the last message it has seen.
+// an application that comes back can name the last message it has seen. So is the last one before
+// a clean stop, since durable subscriptions resume there, however late they return.
 //
 // Of those that are forgotten, a summary of the topics stays.
 //
@@ -38,8 +39,8 @@ public:
         Instant deadline{};  // of the batch
         // It may have been delivered before a crash, then at another place than here.
         bool is_displaced = false;
-        bool is_awaited = false;  // from the neighbours: restore()
-        bool is_kept = false;     // a kept message, which is not in the store
+        bool is_awaited = false;   // from the neighbours: restore()
+        bool is_kept = false;      // a kept message, which is not in the store
         bool had_expired = false;  // of a loss: see MissedBatches
         std::uint32_t asked_ms_before =
             0;  // of a loss: see Deliveries::add_loss(); 0: it is for all
@@ -111,6 +112,7 @@ private:
     IsHeld is_held_;
     std::deque<Entry> entries_;  // numbers and times ascend
     std::uint64_t end_ = 1;
+    std::uint64_t last_restored_ = 0;
     std::size_t awaited_count_ = 0;
     std::size_t kept_count_ = 0;  // that were held or had a copy at the last look
     // Of those that left the store and were then forgotten.
