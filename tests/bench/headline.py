@@ -2,12 +2,13 @@
 
   1 many topics   2 many publishers   3 latency   4 and 5 slow links   6 highest rate   7 memory   8 a burst
   sockets: the highest rate with Debian's stock socket buffers, and without offload
+  order: the highest rate, beside that of subscribers that ask for no order
   growth: what a host pays with 4 to 100 publishing hosts   four: four publishers at half of their highest rate
 
 headline_rows.py measures them. HEARSAY_BENCH_ROWS chooses some, as 1,2,growth. Each system gets a new network for each
 row in each of HEARSAY_BENCH_ROUNDS (5), on which another host has published. The order alternates; with
 HEARSAY_BENCH_BEFORE that hearsayd takes its turn too. Growth takes minutes, so it is measured in the first round only,
-unless it is chosen by name. Four and sockets are measured only by name."""
+unless it is chosen by name. Four, order and sockets are measured only by name."""
 import functools
 import time
 
@@ -17,7 +18,7 @@ from load import median, times
 from nats_mesh import NatsMesh, NatsTlsMesh
 from rivals import present
 from settings import Setting, daemons_in_turn
-from systems import Hearsay, HearsayWithoutOffload, HearsayWithStockBuffers
+from systems import Hearsay, HearsayUnordered, HearsayWithoutOffload, HearsayWithStockBuffers
 from zenoh import Zenoh
 
 MEASURES = [
@@ -26,7 +27,7 @@ MEASURES = [
     ("3", Setting("16"), measures.quiet),
     ("4", Setting("16@100"), measures.large),
     ("5", Setting("16@100"), measures.slow_rate),
-    *((row, Setting(hosts), measures.loopback_rate) for row in ("6", "sockets") for hosts in ("4", "16")),
+    *((row, Setting(hosts), measures.loopback_rate) for row in ("6", "order", "sockets") for hosts in ("4", "16")),
     ("7", Setting("4"), measures.lone_memory),
     ("8", Setting("4"), measures.burst),
     *(("growth", Setting(str(hosts)), measures.growth) for hosts in (4, 16, 64, 100)),
@@ -34,8 +35,10 @@ MEASURES = [
       for where in ("4", "4@1000", "4@100", "16")),
 ]
 ROWS = sorted({row for row, _, _ in MEASURES})
+BY_NAME = {"four", "order", "sockets"}
+VARIANTS = {"order": (Hearsay, HearsayUnordered), "sockets": (HearsayWithStockBuffers, HearsayWithoutOffload)}
 # No rival stores messages, and an unpaced run tells nothing of a broker, which queues it.
-RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7", "four", "sockets"}, NatsTlsMesh: set("1234568"), Zenoh: {"6"}}
+RIVAL_ROWS = {NatsMesh: set(ROWS) - {"7", *BY_NAME}, NatsTlsMesh: set("1234568"), Zenoh: {"6"}}
 RIVAL_HOSTS_MAX = 16  # a full mesh of 64 NATS servers had not formed after 30 s on two cores
 
 AT_MOST, AT_LEAST = "at most", "at least"
@@ -50,6 +53,8 @@ GOALS = [
     (measures.SLOW_RATE, AT_LEAST, 4, (measures.SLOW_RATE, "nats")),
     *((measures.rate_label(hosts), AT_LEAST, goal, (measures.rate_label(hosts), rival))
       for hosts, rival, goal in ((4, "zenoh", 1.1), (4, "nats", 1.3), (16, "zenoh", 1.1), (16, "nats", 1.5))),
+    *((measures.rate_label(hosts), AT_LEAST, 0.9, (measures.rate_label(hosts), HearsayUnordered.name))
+      for hosts in (4, 16)),
     (measures.BURST, AT_MOST, 0.3, None),
     (measures.LONE_BYTES, AT_MOST, 300, None),
 ]
@@ -59,13 +64,13 @@ def chosen_rows(turn):
     named = set(times("ROWS", "").replace(",", " ").split())
     if unknown := named.difference(ROWS):
         raise RuntimeError(f"no row {', '.join(sorted(unknown))}; there are: {', '.join(ROWS)}")
-    return named or set(ROWS) - {"four", "sockets"} - ({"growth"} if turn else set())
+    return named or set(ROWS) - BY_NAME - ({"growth"} if turn else set())
 
 
 def contenders(row, rivals, turn):
     """(name, class) of each."""
     others = ((rival.name, rival) for rival in rivals if row in RIVAL_ROWS[rival])
-    variants = (HearsayWithStockBuffers, HearsayWithoutOffload) if row == "sockets" else (Hearsay,)
+    variants = VARIANTS.get(row, (Hearsay,))[::-1 if turn % 2 else 1]
     own = ((make.name.replace("hearsay", daemon), make) for daemon in daemons_in_turn(turn) for make in variants)
     for group in (others, own) if turn % 2 else (own, others):
         yield from group

@@ -25,7 +25,7 @@ def load(system, namespace, plans, timeout=120, at_pauses=(), **options):
     prefix = ["ip", "netns", "exec", namespace] if namespace else []
     arguments = prefix + [str(PROGRAM), "--system", family_of(system)]
     arguments += ["--pause"] if at_pauses else []
-    for name, values in {"publish": list(plans), **options}.items():
+    for name, values in {"publish": list(plans), **getattr(system, "load_options", {}), **options}.items():
         flag = "--" + name.replace("_", "-")
         for value in values if isinstance(values, list) else [values]:
             arguments += [flag] if value is True else [flag, str(value)]

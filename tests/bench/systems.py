@@ -218,6 +218,13 @@ class HearsayWithoutOffload(Hearsay):
     listen = {"offload": False}
 
 
+class HearsayUnordered(Hearsay):
+    """Its subscribers ask for no order."""
+
+    name = "hearsay-unordered"
+    load_options = {"unordered": True}
+
+
 class SerfAgent:
     """One serf agent with its defaults for a LAN, used by RPC and run like a Host of the lab
     (protocol: https://github.com/hashicorp/serf/blob/master/docs/agent/rpc.html.markdown)."""
