@@ -100,6 +100,7 @@ def roles_and_rules(old: Build, new: Build) -> str:
 
 
 def secret_over_the_network(old: Build, new: Build) -> str:
+    """`network rotate` on either version reaches all hosts."""
     with lan({"new1": new, "new2": new, "old": old}) as hosts:
         keeper, _, released = hosts
         join_all(hosts)

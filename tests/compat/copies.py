@@ -76,6 +76,7 @@ def copies_stored_by(host: FullHost) -> list[bytes]:
 
 
 def copies(old: Build, new: Build) -> str:
+    """The release sends batches with kFlagCopy while it catches up. This tree relays them, with no repeat or gap."""
     with tempfile.TemporaryDirectory() as place, network(place, reading=new, source=old) as (reading, source), \
             FullHost(new, place, "late") as late:
         readers = {is_ordered: reading.enter_context(reading.daemon.api()) for is_ordered in (False, True)}

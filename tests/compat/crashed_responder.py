@@ -29,6 +29,7 @@ def crash_and_replace(asking: FullHost, answering: FullHost, build: Build) -> No
 
 
 def crashed_responder(old: Build, new: Build) -> str:
+    """Each version reads the other's record of delivered requests, so none runs twice and a new one is not refused."""
     for before, after in ((old, new), (new, old)):
         with tempfile.TemporaryDirectory() as place, network(place, asking=old, answering=before) as hosts:
             eventually(hosts[1].daemon.memory_files, "the record")

@@ -13,6 +13,7 @@ JOBS = 50
 
 
 def durable_queues(old: Build, new: Build) -> str:
+    """The release's publisher feeds a queue, whose jobs outlast a stop of both hosts."""
     with tempfile.TemporaryDirectory() as place, network(place, holder=new, publisher=old) as (holder, publisher):
         holder.call("queue.create", queue="work", topics=["jobs"])
         with publisher.daemon.api() as reader:
@@ -89,6 +90,7 @@ def hand_queue_over(first: FullHost, second: FullHost, changing: str) -> None:
 
 
 def mixed_holders(old: Build, new: Build) -> str:
+    """Holders of both versions fill each other."""
     for first, second, changing in ((old, new, "queue.set"), (new, old, "queue.create")):
         with tempfile.TemporaryDirectory() as place, network(place, first=first, second=second) as hosts:
             hand_queue_over(*hosts, changing)

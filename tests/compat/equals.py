@@ -58,6 +58,7 @@ def require_all_reached(released: FullHost, keys: list[str]) -> None:
 
 
 def taken_for_equals(old: Build, new: Build) -> str:
+    """Beside this tree, also offline, the release has no finding, mixes topics, routes, and chooses keyed holders."""
     with tempfile.TemporaryDirectory() as place, \
             network(place, seed=new, released=old, reader=new, c=new, d=new, leaving=new) as hosts:
         seed, released, reader, *_, leaving = hosts

@@ -66,6 +66,7 @@ def codes_when(state, daemons, clients):
 
 
 def exit_codes(old: Build, new: Build) -> str:
+    """Commands and programs of both versions end with the same code while a host is alive, has left or has failed."""
     broken = []
     for state in ("alive", "left", "failed"):
         released, = codes_when(state, old, [old])

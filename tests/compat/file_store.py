@@ -7,6 +7,7 @@ from support.waiting import eventually
 
 
 def file_store(old: Build, new: Build) -> str:
+    """This tree takes over the release's store of files."""
     with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as (ours, theirs):
         for host in (ours, theirs):
             host.start_files()

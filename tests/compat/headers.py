@@ -52,6 +52,7 @@ def questions(old: FullHost, new: FullHost) -> None:
 
 
 def headers(old: Build, new: Build) -> str:
+    """Each version reads the other's headers."""
     with tempfile.TemporaryDirectory(prefix="hearsay-compat-") as folder, \
             network(folder, sender=new, old=old, new=new) as (sender, old_host, new_host):
         messages(sender, old_host, new_host)

@@ -64,6 +64,7 @@ def summary_is_read(publishing: Build, reading: Build) -> None:
 
 
 def kept_messages(old: Build, new: Build) -> str:
+    """Both versions store, forward and withdraw each other's durable messages, and read each other's summaries."""
     for first, second in ((old, new), (new, old)):
         handed_on(first, second)
         summary_is_read(first, second)

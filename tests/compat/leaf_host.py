@@ -106,10 +106,12 @@ def leaf_on_hubs(of_leaf: Build, of_hubs: Build) -> int:
 
 
 def leaf_of_release(old: Build, new: Build) -> str:
+    """On hubs of this tree, a leaf gets its topics and what is addressed to it, and replaces a hub that fails."""
     return f"on hubs of this tree: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(old, new)} bytes"
 
 
 def automatic_leaf(old: Build, new: Build) -> str:
+    """A slow host becomes a leaf and a full host again beside hosts of the release, and nothing is lost."""
     with lab_with({"new1": new, "new2": new, "old1": old, "old2": old, "slow": new}) as lab:
         hosts = source, _, old1, old2, slow = list(lab.hosts.values())
         lab.set_cable("slow", 2)
@@ -130,4 +132,5 @@ def automatic_leaf(old: Build, new: Build) -> str:
 
 
 def leaf_host(old: Build, new: Build) -> str:
+    """On hubs of the release, a leaf gets its topics and what is addressed to it, and replaces a hub that fails."""
     return f"on hubs of the release: {LEAF_IS_SERVED}; 1 MB of others' logs cost it {leaf_on_hubs(new, old)} bytes"

@@ -81,6 +81,7 @@ def park_over_outage(holder: FullHost, working: FullHost, witness: FullHost, job
 
 
 def parked_jobs(old: Build, new: Build) -> str:
+    """The release keeps a job for its worker over a stop and a crash."""
     with tempfile.TemporaryDirectory() as place, network(place, witness=new, holder=old, working=new) as hosts:
         witness, holder, working = hosts
         holder.call("queue.create", queue="work", topics=["jobs/*"], holders=[holder.name])

@@ -60,6 +60,7 @@ def flood_while_hosts_join(publishing: Build, joining: Build) -> int:
 
 
 def many_topics(old: Build, new: Build) -> str:
+    """Each version reads the other's mixed batches."""
     count = flood_while_hosts_join(new, old) + flood_while_hosts_join(old, new)
     return (f"{count} messages on {TOPICS} topics came once on each host, also on two that joined meanwhile; each "
             "version read the other's mixed batches")

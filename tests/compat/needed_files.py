@@ -85,6 +85,7 @@ def check_same_content(sender, target):
 
 
 def needed_files(old: Build, new: Build) -> str:
+    """Across versions, a queued command gets its own version of a file."""
     with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as hosts:
         for host, other in (hosts, reversed(hosts)):
             host.start_files()

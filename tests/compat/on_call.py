@@ -39,6 +39,7 @@ def drain_beside(of_draining: Build, of_others: Build) -> None:
 
 
 def clients_and_drain(old: Build, new: Build) -> str:
+    """Each version lists the other's programs, and asks its draining host only while no other can answer."""
     drain_beside(old, new)
     drain_beside(new, old)
     return "each version listed the other's programs, and asked its draining host only while no other could answer"

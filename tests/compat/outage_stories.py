@@ -170,14 +170,17 @@ def compare(old: Build, new: Build, *stories: Story) -> str:
 
 
 def times_of_outages(old: Build, new: Build) -> str:
+    """A running job moves no later than on the release when its host crashes, is decommissioned, or reboots."""
     return compare(old, new, crash, decommissioning, reboot)
 
 
 def counts_of_repeats(old: Build, new: Build) -> str:
+    """Twins and restarts in turn repeat no more jobs than on the release, and delay none much longer."""
     return compare(old, new, twins, restarts)
 
 
 def twins_in_mixed_network(old: Build, new: Build) -> str:
+    """With holders of both versions, a job id that three hosts publish at once runs once."""
     for builds in ((old, new, new), (old, old, new)):
         with queue_hosts(*builds) as hosts:
             extra, = twins(hosts)

@@ -24,6 +24,7 @@ def with_state_directory(build: Build, place: str) -> Build:
 
 
 def files_under_own_user(old: Build, new: Build) -> str:
+    """`hearsay-files` under a user of its own takes a file from the release."""
     with tempfile.TemporaryDirectory() as place, \
             network(place, a=old, b=with_state_directory(new, place)) as (a, b):
         a.start_files()

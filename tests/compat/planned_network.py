@@ -9,6 +9,7 @@ PLAN = f'[[host]]\nkey = "{KEY}"\nname = "web"\nroles = ["ops"]\n[[acl]]\ntopic 
 
 
 def planned_network(old: Build, new: Build) -> str:
+    """This tree's command creates a network from a file at the release's daemon."""
     with tempfile.TemporaryDirectory() as place, FullHost(old, place, "keeper") as keeper:
         plan = keeper.folder / "plan.toml"
         plan.write_text(PLAN)

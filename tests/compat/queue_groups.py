@@ -45,6 +45,7 @@ def share_jobs(first: FullHost, second: FullHost) -> None:
 
 
 def queue_groups(old: Build, new: Build) -> str:
+    """Workers on both versions share jobs without a repeat, and take over each other's jobs."""
     for first, second in ((old, new), (new, old)):
         with tempfile.TemporaryDirectory() as place, network(place, first=first, second=second) as hosts:
             share_jobs(*hosts)
@@ -52,6 +53,7 @@ def queue_groups(old: Build, new: Build) -> str:
 
 
 def one_reply(old: Build, new: Build) -> str:
+    """`ask --one` gets its reply from a responder of the other version."""
     for asking, answering in ((new, old), (old, new)):
         with tempfile.TemporaryDirectory() as place, network(place, asking=asking, answering=answering) as hosts, \
                 contextlib.ExitStack() as stack:

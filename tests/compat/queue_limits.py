@@ -58,6 +58,7 @@ def select_on_old_holder(holder: FullHost, other: FullHost) -> None:
 
 
 def queue_limits(old: Build, new: Build) -> str:
+    """Each version keeps a limit that the other has set, and finds a job by its id for it."""
     for of_holder, of_other in ((old, new), (new, old)):
         with tempfile.TemporaryDirectory() as place, network(place, holder=of_holder, other=of_other) as hosts:
             limit_and_find(*hosts)

@@ -48,6 +48,7 @@ def handover_to_release(old: Build, new: Build) -> None:
 
 
 def upgraded_queue(old: Build, new: Build) -> str:
+    """Three holders are upgraded one by one, while their queue is set and paused. The release takes a handover."""
     settings_of_release(old, new)
     handover_to_release(old, new)
     return "no job, setting or pause was lost while the holders were upgraded, and the release took a handover"

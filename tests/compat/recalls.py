@@ -57,6 +57,7 @@ def recall(commanding: FullHost, working: FullHost) -> None:
 
 
 def recalls(old: Build, new: Build) -> str:
+    """Each version recalls the jobs that a worker has prefetched at the other's daemon."""
     for library, daemon in ((old, new), (new, old)):
         with tempfile.TemporaryDirectory() as place, \
                 network(place, commanding=library, working=daemon) as (commanding, working):

@@ -63,6 +63,7 @@ def routes_between(publishing: Build, reading: Build) -> None:
 
 
 def routed_topics(old: Build, new: Build) -> str:
+    """Each version reads, holds and serves the other's routes."""
     routes_between(old, new)
     routes_between(new, old)
     return (f"each version got {COUNT} messages on the other's route once, and later readers of both fetched them "

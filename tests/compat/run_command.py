@@ -15,6 +15,7 @@ def check_options_on(target: FullHost, asker: FullHost) -> None:
 
 
 def run_command(old: Build, new: Build) -> str:
+    """`hearsay run` works across versions."""
     with tempfile.TemporaryDirectory() as place, network(place, old=old, new=new) as hosts:
         for host in hosts:
             host.start_runs(*(each.call("key")["node"] for each in hosts))

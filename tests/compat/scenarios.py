@@ -103,6 +103,7 @@ def changing_the_secret(old: Build, new: Build) -> str:
 
 
 def commands(old: Build, new: Build) -> str:
+    """The release's command at this daemon, and the other way round: every recorded answer has its fields."""
     recorded = json.loads((GOLDEN / old.commit / "api.json").read_text())
     for daemon, command, what in ((new, old, "the old command at the new daemon"),
                                   (old, new, "the new command at the old daemon")):

@@ -73,6 +73,7 @@ def seal_and_open(sending: Build, receiving: Build) -> None:
 
 
 def sealed(old: Build, new: Build) -> str:
+    """Each version opens what the other seals, and relays and stores it without reading it."""
     seal_and_open(old, new)
     seal_and_open(new, old)
     old_handlers_report_sealed(old, new)
@@ -80,6 +81,7 @@ def sealed(old: Build, new: Build) -> str:
 
 
 def sealed_streams(old: Build, new: Build) -> str:
+    """The release gets a sealed stream in its own format, also after a downgrade, and passes on shared batches."""
     payloads = [b"%d" % number for number in range(300)]
 
     def send(topic: str, *recipients: str) -> int:

@@ -12,6 +12,7 @@ STRANGERS = [letter * 51 + "a" for letter in "bcdefghijklmnopq"]
 
 
 def selection(old: Build, new: Build) -> str:
+    """A narrow selection reaches the same hosts of both versions."""
     with lan({name: old if name.startswith("old") else new for name in TAGS}) as hosts:
         join_all(hosts)
         sender, production, *wanted = hosts

@@ -28,6 +28,7 @@ def take_turns(first: Build, second: Build) -> None:
 
 
 def services_and_duties(old: Build, new: Build) -> str:
+    """Service discovery, `once` and `hold` work across versions."""
     take_turns(old, new)
     take_turns(new, old)
     return "each build saw the other's service and run, waited for its duty and took it over"

@@ -18,6 +18,7 @@ def update(sender, folder, hosts):
 
 
 def shared_files(old: Build, new: Build) -> str:
+    """Files go each way between the two versions."""
     with tempfile.TemporaryDirectory() as place, network(place, new=new, old=old) as hosts:
         for host in hosts:
             host.start_files()
