@@ -70,6 +70,8 @@ void JobTable::add(const JobId& id, JobMessage message, std::uint64_t ends_ms, N
 bool JobTable::is_alive(Job& job, Now now) {
     if (job.ends_ms > now.wall.ms) return true;
     if (!outlives_end || !outlives_end(job, now)) return false;
+    // An end that lies so far back shows that the clock was set forward, perhaps wrongly.
+    job.message.is_overdue |= job.ends_ms + FinishedJobs::kMarginMs / 2 <= now.wall.ms;
     // Jobs with the same end share a range.
     job.ends_ms = (now.wall.ms / kProlongedMs + 2) * kProlongedMs;
     return true;

@@ -124,6 +124,27 @@ TEST_CASE("an expired job is reported soon although its host had stopped with th
     CHECK(scene.hosts.history().job(0).is_reported);
 }
 
+TEST_CASE("a job that has waited beyond its lifetime by a clock that is ahead is reported soon",
+          "[sim][programs][group_clocks]") {
+    GroupScene scene;
+    ReadingProgram& worker = scene.start_worker(1);
+    scene.network.run_for(2s);
+    scene.stop_worker(worker);
+    const Duration lifetime = config::Config().flood.lifetime;
+    scene.hosts.publish({0, "jobs", lifetime, 1, {}, 0, true});
+    scene.network.run_for(1s);
+    scene.set_clock_error(1, kClockFarAhead);
+    scene.network.run_for(15s);
+    REQUIRE(!scene.hosts.history().job(0).is_reported);
+    scene.network.stop_and_wait(1);
+
+    scene.set_clock_error(1, 0s);
+    scene.network.run_for(lifetime);
+    scene.network.restart(1);
+    scene.network.run_for(15s);
+    CHECK(scene.hosts.history().job(0).is_reported);
+}
+
 TEST_CASE("a started job that a clock has expired early runs again only with the flag",
           "[sim][programs][group_clocks]") {
     const bool is_ahead_from_start = GENERATE(false, true);
