@@ -244,13 +244,36 @@ void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
     const gossip::ReplayStart from{.since = age + node_.config().flood.clock_skew_max,
                                    .takes_late = true};
     std::vector<std::string> patterns;
-    for (const auto& topic : topics_)
-        node_.look_back({&patterns.emplace_back(topic.first), 1}, from);
+    for (const auto& topic : topics_) {
+        patterns.push_back(topic.first);
+        if (is_holder_) node_.look_back({&patterns.back(), 1}, from);
+    }
     watch_.rewind(reader_, std::move(patterns), node_.begin_replay(from));
 }
 
-void FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
-    follow_topics(record, now);
+bool FloodedJobs::reads_as_recipient(const api::QueueRecord& record, Now now) {
+    const auto reaches_back = [&](const auto& topic) { return topic.second < record.created; };
+    if (std::ranges::none_of(record.topics, reaches_back) ||
+        now.wall.ms > record.created + gossip::KeptMessage::kLifetimeMsMax)
+        return false;
+    // Holders take another publisher's jobs only from a host that the ACLs admit to the queue.
+    if (!node_.allows(node_.identity().id, GroupName{queue_, true}.key())) return false;
+    if (!recipient_reads_until_ && reader_.number != 0 && !reader_.cursor)
+        recipient_reads_until_ = now.monotonic + kRecipientReadsFor;
+    return now.monotonic < recipient_reads_until_.value_or(Instant::max());
+}
+
+// A publisher that knows the queue brings its jobs to the holders itself.
+bool FloodedJobs::is_left_to_recipient(const gossip::Delivery& message,
+                                       const api::QueueRecord& record) const {
+    return message.letter != nullptr && !message.letter->to.empty() &&
+           message.created.ms <= record.created + whole_ms(node_.config().flood.clock_skew_max);
+}
+
+void FloodedJobs::read(const api::QueueRecord& record, bool is_holder, Now now) {
+    if (std::exchange(is_holder_, is_holder) != is_holder) stop();  // to read from the start again
+    if (!is_holder && !reads_as_recipient(record, now)) return stop();
+    follow_topics(record, now.wall);
     if (!has_more()) return;
     const auto is_job = [&](const gossip::Delivery& message) {
         return message.created.ms >= jobs_since(record, message.topic).value_or(UINT64_MAX);
@@ -268,9 +291,10 @@ void FloodedJobs::read(const api::QueueRecord& record, WallTime now) {
         const gossip::ReplayStep step = node_.replay(*reader_.cursor, filter, looks);
         if (step.messages.empty() || own_.waits_for(step.messages.front().id.uid)) continue;
         const gossip::Delivery& first = step.messages.front();
+        if (!is_holder && !is_left_to_recipient(first, record)) continue;
         const auto publisher = publishers.find(first.publisher);
-        const bool is_awaited =
-            publisher != publishers.end() && publisher->second == wire::run_of(first.epoch);
+        const bool is_awaited = is_holder && publisher != publishers.end() &&
+                                publisher->second == wire::run_of(first.epoch);
         const auto opened =
             node_.open_batch(node_.export_batch(first.id.uid).value_or(Bytes()), false);
         auto batch = opened == nullptr ? std::nullopt : jobs_in(*opened, is_job);

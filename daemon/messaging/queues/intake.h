@@ -110,8 +110,16 @@ private:
 
 // A holder takes the jobs from its message store, as the flood brings them. That is the quickest
 // way, and the only one for a publisher that does not know the queue.
+//
+// Only its recipients can read an addressed message. So if a queue reaches back to before its
+// creation, every other host takes the messages of that time that are addressed to it, and the
+// Replicator brings them to the holders.
 class FloodedJobs {
 public:
+    // A host that is no holder reads on for so long once it has read all, since its store fills
+    // after a start.
+    static constexpr Duration kRecipientReadsFor = std::chrono::minutes(1);
+
     // `wake` is called when there is more to read.
     FloodedJobs(NodePort& node, FloodWatch& watch, std::string queue, QueueDatabase& database,
                 Replicator& replicator, const OwnJobs& own, std::function<void()> wake)
@@ -129,11 +137,14 @@ public:
     // The other living hosts, each with the epoch of the run that waits for this host's word.
     std::map<crypto::NodeId, std::uint64_t> publishers;
 
-    void stop() { watch_.remove(reader_); }
-    void read(const api::QueueRecord& record, WallTime now);
+    void read(const api::QueueRecord& record, bool is_holder, Now now);
 
 private:
+    void stop() { watch_.remove(reader_); }
     bool has_more() const;
+    bool reads_as_recipient(const api::QueueRecord& record, Now now);
+    bool is_left_to_recipient(const gossip::Delivery& message,
+                              const api::QueueRecord& record) const;
     void follow_topics(const api::QueueRecord& record, WallTime now);
     void store(std::vector<JobBatch> batches, std::vector<bool> are_awaited);
 
@@ -146,6 +157,8 @@ private:
     FloodWatch::Reader reader_;
     api::Entries<std::uint64_t> topics_;  // that it has read so far
     std::uint64_t resets_ = 0;
+    std::optional<Instant> recipient_reads_until_;
+    bool is_holder_ = false;
     bool has_failed_ = false;  // to store some, which it has to read again
 };
 

@@ -441,7 +441,7 @@ bool LocalQueue::serve(Alarm& alarm) {
     // The counts here may lag behind those of the host that has refused the job.
     if (refused_size_ > 0 && now.monotonic >= refused_at_ + kStatePause && !is_full(refused_size_))
         refused_size_ = 0;
-    holders_.has_self ? flooded_jobs_.read(record_, now.wall) : flooded_jobs_.stop();
+    flooded_jobs_.read(record_, holders_.has_self, now);
     serve_seat(now, alarm);
     services_.dispatch.workers.leases().look_at(name_.name);
     replicator_.serve(alarm);
