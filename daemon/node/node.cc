@@ -117,6 +117,11 @@ std::vector<const gossip::Value*> Node::values() const {
     return parts_->engine->values(Loop::both());
 }
 
+std::vector<const gossip::Value*> Node::values_of(const std::string& key) const {
+    if (!parts_->engine) return {};
+    return parts_->engine->values(Loop::both(), &key);
+}
+
 gossip::SyncStatus Node::sync() const {
     return parts_->engine ? parts_->engine->sync() : gossip::SyncStatus{};
 }

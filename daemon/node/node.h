@@ -63,6 +63,7 @@ public:
     std::optional<Refusal> set_value(const gossip::ValueOrder& order) override;
     std::optional<Refusal> unset_value(const std::string& key) override;
     std::vector<const gossip::Value*> values() const override;
+    std::vector<const gossip::Value*> values_of(const std::string& key) const override;
     bool has_used_key(const crypto::NodeId& host, const std::string& key) const override;
 
     std::vector<gossip::ListedKept> kept() const override;

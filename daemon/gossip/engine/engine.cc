@@ -599,13 +599,14 @@ std::optional<Refusal> Engine::unset_value(const std::string& key, Now now) {
     return parts_->board.unset(key, now);
 }
 
-// Who was forgotten says nothing any more, and what a program held ends with its host.
 bool Engine::has_used_key(const crypto::NodeId& host, const std::string& key) const {
     return parts_->board.has_record(host, key);
 }
 
-std::vector<const Value*> Engine::values(Now now) const {
-    std::vector<const Value*> result = parts_->board.list(now);
+// Who was forgotten says nothing any more, and what a program held ends with its host.
+std::vector<const Value*> Engine::values(Now now, const std::string* key) const {
+    std::vector<const Value*> result =
+        key == nullptr ? parts_->board.list(now) : parts_->board.list(*key, now);
     std::erase_if(result, [&](const Value* value) {
         if (value->host == parts_->core.self_id) return false;
         const Member* member = parts_->membership.find(value->host);

@@ -137,7 +137,8 @@ public:
     std::optional<Refusal> set_value(const ValueOrder& order, Now now);
     std::optional<Refusal> unset_value(const std::string& key, Now now);
     // What members say, by host, then key. Good until the next input.
-    std::vector<const Value*> values(Now now) const;
+    // With a `key` it takes time only for the values of that key: see Board::list().
+    std::vector<const Value*> values(Now now, const std::string* key = nullptr) const;
     // Whether that host has set the key, or has unset it within the last hour.
     bool has_used_key(const crypto::NodeId& host, const std::string& key) const;
     Bytes save_values() const;

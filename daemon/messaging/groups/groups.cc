@@ -50,7 +50,7 @@ bool QueueGroups::has_room_for(const Program& client) const {
 
 std::optional<ApiError> QueueGroups::join(const WorkRequest& request, const Program& client) {
     const std::string& name = request.group.name;
-    const Rosters rosters = read_rosters(node_);
+    const Rosters rosters = rosters_.read({name});
     const Duration since = std::min(request.since.value_or(Duration{}), kJobTimeMax);
     LocalGroup& group =
         groups_.try_emplace(name, node_, name, dispatch_.budget, left_, now()).first->second;
@@ -120,13 +120,16 @@ void QueueGroups::erase(const std::string& name) {
     revision_ += groups_.at(name).group().jobs().revision() + 1;
     groups_.erase(name);
     users_.erase(name);
+    rests_until_.erase(name);
+    with_new_values_.erase(name);
+    with_successor_.erase(name);
     ++left_;
     feed_.note_patterns_changed();
 }
 
 std::vector<api::Group> QueueGroups::list(bool only_own) {
     if (only_own && groups_.empty()) return {};
-    Rosters rosters = read_rosters(node_);
+    Rosters rosters = rosters_.read_all();
     for (const auto& [name, group] : groups_)
         rosters.by_group[name].topics.insert(group.patterns().begin(), group.patterns().end());
     std::vector<api::Group> listed;
@@ -175,7 +178,11 @@ void QueueGroups::handle_event(const gossip::Event& event) {
             local.note_decision();
         local.member().handle_event(event, now());
     }
-    (event.kind == value_changed ? has_new_values_ : are_rosters_stale_) = is_changed_ = true;
+    is_changed_ = true;
+    if (event.kind != value_changed)
+        are_rosters_stale_ = true;
+    else if (const auto name = event.name.substr(api::kGroupPrefix.size()); groups_.contains(name))
+        with_new_values_.insert(name);
 }
 
 void QueueGroups::handle_reload() {
@@ -228,15 +235,16 @@ bool QueueGroups::has_work() const {
            });
 }
 
-void QueueGroups::follow_rosters() {
-    const Rosters rosters = read_rosters(node_);
+void QueueGroups::follow_rosters(const std::set<std::string>& names) {
+    const Rosters rosters = rosters_.read(names);
     const Others others = farewells_due_ ? Others::awaited : others_of(node_, rosters);
-    rosters_rest_until_ = now().monotonic + rosters.pause;
-    has_new_values_ = false;
-    with_successor_.clear();
-    for (auto& [name, group] : groups_) {
-        group.follow(rosters, others, now());
+    for (const std::string& name : names) {
+        LocalGroup& group = groups_.at(name);
         const Roster& roster = rosters.of(group.member().name());
+        rests_until_[name] = now().monotonic + roster.pause();
+        with_new_values_.erase(name);
+        with_successor_.erase(name);
+        group.follow(rosters, others, now());
         const auto is_done_elsewhere = [&](const std::string& own) {
             const auto covers = [&](const std::string& other) {
                 return config::glob_covers(other, own);
@@ -267,8 +275,13 @@ void QueueGroups::serve() {
         farewells_due_.reset();
         are_rosters_stale_ = true;
     }
-    are_rosters_stale_ |= has_new_values_ && now().monotonic >= rosters_rest_until_;
-    if (std::exchange(are_rosters_stale_, false) && !has_left_) follow_rosters();
+    std::set<std::string> due;
+    for (const auto& [name, group] : groups_)
+        if (are_rosters_stale_ ||
+            (with_new_values_.contains(name) && rests_until_[name] <= now().monotonic))
+            due.insert(name);
+    are_rosters_stale_ = false;
+    if (!due.empty() && !has_left_) follow_rosters(due);
     for (auto& [name, group] : groups_) {
         dispatch_.pauses.inform(group.group());
         group.group().workers().set_paused(dispatch_.is_draining && has_successor(name));
@@ -289,8 +302,8 @@ void QueueGroups::serve() {
 std::optional<Instant> QueueGroups::next_deadline() const {
     std::optional<Instant> next;
     if (!groups_.empty()) next = farewells_due_;
-    if (!groups_.empty() && has_new_values_ && !has_left_)
-        next = earliest(rosters_rest_until_, next);
+    for (const auto& [name, rests_until] : rests_until_)
+        if (with_new_values_.contains(name) && !has_left_) next = earliest(rests_until, next);
     for (const auto& [name, group] : groups_)
         if (const auto due = group.next_deadline()) next = next ? std::min(*next, *due) : *due;
     return next;

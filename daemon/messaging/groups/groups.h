@@ -70,6 +70,7 @@ public:
     // To be called every few seconds.
     void forget_unused();
     void add_patterns_to(std::set<std::string>& patterns) const;
+    const RosterReader::Counts& count_values() const { return rosters_.counts(); }
     bool has_any() const { return !groups_.empty(); }
     // Each group holds those whose jobs still wait for its workers.
     void hold_needed(const gossip::LeavingBatches& leaving);
@@ -98,7 +99,7 @@ private:
     // Rises when the content of the file changes.
     std::uint64_t revision() const;
     void erase(const std::string& name);
-    void follow_rosters();
+    void follow_rosters(const std::set<std::string>& names);
     bool may_read() const;
     void follow_sync();
     void tell_gap(LocalGroup& group, gossip::Gap gap);
@@ -119,8 +120,9 @@ private:
     Bytes saved_cuts_;
     Instant save_from_{};
     std::optional<Instant> farewells_due_;
-    Instant rosters_rest_until_{};  // see Rosters::pause
-    bool has_new_values_ = false;   // they wait for that time
+    RosterReader rosters_{node_, false};
+    std::map<std::string, Instant> rests_until_;  // by group: see Roster::pause()
+    std::set<std::string> with_new_values_;       // the groups that wait for that time
     bool was_syncing_ = false;
     bool has_saved_ = false;
     bool are_rosters_stale_ = true;

@@ -38,17 +38,42 @@ const Roster& Rosters::of(const GroupName& name) const {
 }
 
 const gossip::MemberSnapshot* Rosters::member(const crypto::NodeId& host) const {
-    const auto found = std::ranges::find(snapshot.members, host, &gossip::MemberSnapshot::id);
-    return found == snapshot.members.end() ? nullptr : &*found;
+    const auto found = member_places.find(host);
+    return found == member_places.end() ? nullptr : &snapshot.members[found->second];
+}
+
+const gossip::KeepingSnapshot::Host* Rosters::decided_on(const crypto::NodeId& host) const {
+    const auto found = decided_places.find(host);
+    return found == decided_places.end() ? nullptr : &keeping.hosts[found->second];
+}
+
+const crypto::NodeId* Rosters::host_with_prefix(const std::string& prefix) const {
+    const auto lowest =
+        crypto::node_id_from_text(crypto::to_text({}).replace(0, prefix.size(), prefix));
+    const auto found = lowest ? decided_places.lower_bound(*lowest) : decided_places.end();
+    return found != decided_places.end() && crypto::to_text(found->first).starts_with(prefix)
+               ? &found->first
+               : nullptr;
+}
+
+bool Rosters::admits(const crypto::NodeId& host, const GroupName& group) const {
+    if (keeping.rules.empty()) return true;
+    const auto* const decided = decided_on(host);
+    const std::vector<std::string> none;
+    return config::acls_allow(keeping.rules, decided == nullptr ? none : decided->roles,
+                              group.key());
+}
+
+Duration Roster::pause() const {
+    // So a hub gets about 200 markers a second for one group or queue.
+    constexpr Duration kPausePerMember = std::chrono::milliseconds(5);
+    // Well below GroupView::kAgreeMax, within which all members have to see a change.
+    constexpr Duration kLongestPause = std::chrono::seconds(1);
+    const std::size_t beyond_mesh = members.size() - std::min(members.size(), GroupView::kMeshMax);
+    return std::min(kPausePerMember * static_cast<Duration::rep>(beyond_mesh), kLongestPause);
 }
 
 namespace {
-
-// About fifty times as long as it takes to read a value. So many values need no pause at all.
-constexpr Duration kPausePerValue = std::chrono::microseconds(200);
-constexpr Duration::rep kValuesWithoutPause = 128;
-// Well below GroupView::kAgreeMax, within which all members have to see a change.
-constexpr Duration kRosterPauseMax = std::chrono::seconds(1);
 
 template <typename Says>
 GroupMember member_of(const gossip::Value& value, const gossip::MemberSnapshot& host,
@@ -62,68 +87,110 @@ GroupMember member_of(const gossip::Value& value, const gossip::MemberSnapshot& 
             .takes_star = says.takes_star};
 }
 
-void add_value(Rosters& rosters, const GroupName& name, const gossip::Value& value,
-               const gossip::MemberSnapshot& host) {
-    if (api::GroupRecord record; !name.is_queue && api::read_fields(value.text, record).empty()) {
-        Roster& roster = rosters.by_group[name.name];
-        roster.members.push_back(member_of(value, host, record));
-        roster.began = std::min(roster.began, WallTime{record.began});
-        roster.topics.insert(record.topics.begin(), record.topics.end());
-        HiddenTopics hidden;
-        for (const auto& [pattern, except] : record.except) hidden.add(pattern, except);
-        for (const std::string& pattern : record.topics)
-            roster.hidden.add(pattern, hidden.of(pattern));
-        roster.topics_by_host[value.host] = std::move(record.topics);
-    }
-    if (api::QueueValue says; name.is_queue && api::read_fields(value.text, says).empty()) {
-        Roster& roster = rosters.by_queue[name.name];
-        if (says.epoch != 0) roster.members.push_back(member_of(value, host, says));
-        if (says.epoch != 0 && roster.members.back().is_alive && says.recallable < says.workers)
-            roster.unrecallable.push_back(host.id);
-        roster.records.push_back(
-            {host.id, !host.is_gone(), says.epoch != 0, std::move(says.queue)});
-    }
+void add_record(Roster& roster, const gossip::Value& value, const gossip::MemberSnapshot& host,
+                const api::GroupRecord& record) {
+    roster.members.push_back(member_of(value, host, record));
+    roster.began = std::min(roster.began, WallTime{record.began});
+    roster.topics.insert(record.topics.begin(), record.topics.end());
+    HiddenTopics hidden;
+    for (const auto& [pattern, except] : record.except) hidden.add(pattern, except);
+    for (const std::string& pattern : record.topics) roster.hidden.add(pattern, hidden.of(pattern));
+    roster.topics_by_host[value.host] = record.topics;
+}
+
+void add_record(Roster& roster, const gossip::Value& value, const gossip::MemberSnapshot& host,
+                const api::QueueValue& says) {
+    if (says.epoch != 0) roster.members.push_back(member_of(value, host, says));
+    if (says.epoch != 0 && roster.members.back().is_alive && says.recallable < says.workers)
+        roster.unrecallable.push_back(host.id);
+    roster.records.push_back({host.id, !host.is_gone(), says.epoch != 0, says.queue});
+}
+
+// Returns null if the value counts no longer. One that was set before its host lost a role still
+// stands, so the ACLs are needed too.
+const gossip::MemberSnapshot* author_of(const gossip::Value& value, const GroupName& name,
+                                        const Rosters& rosters) {
+    return rosters.admits(value.host, name) ? rosters.member(value.host) : nullptr;
+}
+
+// Adds what the values beside the members' own say, and the hosts that have unset theirs.
+void complete_roster(const NodePort& node, const GroupName& name, Rosters& rosters) {
+    auto& all = name.is_queue ? rosters.by_queue : rosters.by_group;
+    if (name.is_queue)
+        for (const auto* const value : node.values_of(name.key().append(api::kReleasedSuffix)))
+            if (author_of(*value, name, rosters) != nullptr)
+                all[name.name].released[value->host] = value->text;
+    if (!all.contains(name.name)) return;
+    Roster& roster = all.at(name.name);
+    for (const gossip::Value* const value : node.values_of(state_key(name)))
+        if (const auto* const host = author_of(*value, name, rosters);
+            host != nullptr && !host->is_gone())
+            roster.states[value->host] = value->text;
+    if (!name.is_queue) return;
+    for (const gossip::MemberSnapshot& host : rosters.snapshot.members)
+        if (host.is_gone() &&
+            std::ranges::count(roster.records, host.id, &Roster::Record::host) == 0 &&
+            node.has_used_key(host.id, name.key()))
+            roster.leavers.insert(host.id);
 }
 
 }  // namespace
 
-Rosters read_rosters(const NodePort& node, const std::set<std::string>* only_queues) {
-    static_assert(api::kGroupPrefix.size() == api::kQueuePrefix.size());
-    // A value that was set before its host lost a role still stands, so the ACLs are needed too.
-    Rosters rosters{{}, {}, {}, {}, node.snapshot(), node.keeping()};
-    Duration::rep count = 0;
-    // A host's values come in the order of their keys, so its state follows its record.
-    for (const gossip::Value* const value : node.values()) {
-        if (value->key == api::kRetiredKey) rosters.retired.insert(value->host);
-        if (!api::is_dispatch_topic(value->key)) continue;
-        if (++count > kValuesWithoutPause) rosters.pause += kPausePerValue;
-        GroupName name{value->key.substr(api::kGroupPrefix.size()),
-                       value->key.starts_with(api::kQueuePrefix)};
-        const bool is_state = name.name.ends_with(api::kStateSuffix);
-        if (is_state) name.name.resize(name.name.size() - api::kStateSuffix.size());
-        const bool is_release = name.is_queue && name.name.ends_with(api::kReleasedSuffix);
-        if (is_release) name.name.resize(name.name.size() - api::kReleasedSuffix.size());
-        if (only_queues != nullptr && !(name.is_queue && only_queues->contains(name.name)))
-            continue;
-        const gossip::MemberSnapshot* const host = rosters.member(value->host);
-        auto& all = name.is_queue ? rosters.by_queue : rosters.by_group;
-        if (host == nullptr || !may_join(rosters.keeping, value->host, name))
+RosterReader::Parsed RosterReader::parse(const std::string& text) {
+    ++counts_.parsed;
+    Parsed parsed{text};
+    if (reads_queues_ && !api::read_fields(text, parsed.queue.emplace()).empty())
+        parsed.queue.reset();
+    if (!reads_queues_ && !api::read_fields(text, parsed.group.emplace()).empty())
+        parsed.group.reset();
+    return parsed;
+}
+
+void RosterReader::read_members(const GroupName& name, Rosters& rosters) {
+    ParsedByHost before = std::move(parsed_[name.name]);
+    parsed_.erase(name.name);
+    for (const gossip::Value* const value : node_.values_of(name.key())) {
+        ++counts_.read;
+        const gossip::MemberSnapshot* const host = author_of(*value, name, rosters);
+        if (host == nullptr) {
             rosters.abandoned.insert(value->key);
-        else if (is_release)
-            all[name.name].released[host->id] = value->text;
-        else if (!is_state)
-            add_value(rosters, name, *value, *host);
-        else if (!host->is_gone() && all.contains(name.name))
-            all.at(name.name).states[host->id] = value->text;
+            continue;
+        }
+        ParsedByHost& known = parsed_[name.name];
+        known.insert(before.extract(host->id));
+        Parsed& parsed = known[host->id];
+        if (parsed.text != value->text) parsed = parse(value->text);
+        if (parsed.group) add_record(rosters.by_group[name.name], *value, *host, *parsed.group);
+        if (parsed.queue) add_record(rosters.by_queue[name.name], *value, *host, *parsed.queue);
     }
-    rosters.pause = std::min(rosters.pause, kRosterPauseMax);
-    for (auto& [name, roster] : rosters.by_queue)
-        for (const gossip::MemberSnapshot& host : rosters.snapshot.members)
-            if (host.is_gone() &&
-                std::ranges::count(roster.records, host.id, &Roster::Record::host) == 0 &&
-                node.has_used_key(host.id, GroupName{name, true}.key()))
-                roster.leavers.insert(host.id);
+}
+
+Rosters RosterReader::read(const std::set<std::string>& names) {
+    Rosters rosters;
+    rosters.snapshot = node_.snapshot();
+    rosters.keeping = node_.keeping();
+    for (std::size_t place = 0; const gossip::MemberSnapshot& host : rosters.snapshot.members)
+        rosters.member_places[host.id] = place++;
+    for (std::size_t place = 0; const gossip::KeepingSnapshot::Host& host : rosters.keeping.hosts)
+        rosters.decided_places[host.id] = place++;
+    for (const gossip::Value* const value : node_.values_of(api::kRetiredKey))
+        rosters.retired.insert(value->host);
+    for (const std::string& name : names) {
+        read_members({name, reads_queues_}, rosters);
+        complete_roster(node_, {name, reads_queues_}, rosters);
+    }
     return rosters;
+}
+
+Rosters RosterReader::read_all() {
+    const std::string_view prefix = reads_queues_ ? api::kQueuePrefix : api::kGroupPrefix;
+    std::set<std::string> names;
+    for (const gossip::Value* const value : node_.values())
+        if (value->key.starts_with(prefix))
+            names.insert(value->key.substr(prefix.size(),
+                                           value->key.find('/', prefix.size()) - prefix.size()));
+    std::erase_if(parsed_, [&](const auto& entry) { return !names.contains(entry.first); });
+    return read(names);
 }
 
 std::vector<api::GroupHost> list_hosts(const Roster& roster, const crypto::NodeId& self,

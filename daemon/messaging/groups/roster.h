@@ -32,6 +32,11 @@ struct Roster {
     std::map<crypto::NodeId, std::string> released;  // the texts under api::kReleasedSuffix
     // The texts under api::kStateSuffix, of living hosts.
     std::map<crypto::NodeId, std::string> states;
+
+    // For so long after it was read, further changes of its values are collected. Each change of a
+    // view makes every member send a marker, so the hub of a star would otherwise get markers in
+    // the square of its members when their workers start together.
+    Duration pause() const;
 };
 
 struct Rosters {
@@ -42,21 +47,59 @@ struct Rosters {
     std::set<std::string> abandoned;
     gossip::Snapshot snapshot;
     gossip::KeepingSnapshot keeping;
-    // For so long further changes of values are collected. Reading all values after each change
-    // would take time in the square of their number when many workers start.
-    Duration pause{};
+    // The place of each host in `snapshot.members`, and in `keeping.hosts`.
+    std::map<crypto::NodeId, std::size_t> member_places;
+    std::map<crypto::NodeId, std::size_t> decided_places;
 
     // An empty one if no value names it.
     const Roster& of(const GroupName& name) const;
+    // These three return null for a host that is not listed.
     const gossip::MemberSnapshot* member(const crypto::NodeId& host) const;
+    const gossip::KeepingSnapshot::Host* decided_on(const crypto::NodeId& host) const;
+    // `prefix` is how the text of the host's key begins.
+    const crypto::NodeId* host_with_prefix(const std::string& prefix) const;
+    // Whether the ACLs of the network let that host into that group or queue.
+    bool admits(const crypto::NodeId& host, const GroupName& group) const;
+};
+
+// Reads the rosters of groups, or those of queues, from the values of the network. A roster takes
+// time only for its own values, and a value is parsed only when its text has changed.
+class RosterReader {
+public:
+    struct Counts {
+        std::uint64_t read = 0;  // values that name a member or pass a record on
+        std::uint64_t parsed = 0;
+    };
+
+    RosterReader(const NodePort& node, bool reads_queues)
+        : node_(node), reads_queues_(reads_queues) {}
+
+    // The result has no other group or queue.
+    Rosters read(const std::set<std::string>& names);
+    Rosters read_all();
+    const Counts& counts() const { return counts_; }
+
+private:
+    // It has neither a group nor a queue if the text is malformed.
+    struct Parsed {
+        std::string text;
+        std::optional<api::GroupRecord> group{};
+        std::optional<api::QueueValue> queue{};
+    };
+    using ParsedByHost = std::map<crypto::NodeId, Parsed>;
+
+    Parsed parse(const std::string& text);
+    void read_members(const GroupName& name, Rosters& rosters);
+
+    const NodePort& node_;
+    bool reads_queues_;
+    std::map<std::string, ParsedByHost> parsed_;  // by name, as each roster was last read
+    Counts counts_;
 };
 
 MemberId member_id(const crypto::NodeId& host, std::uint64_t epoch, std::uint64_t left);
 // The epoch in that id, if it is of that host. Otherwise the result is any number below 2^48.
 std::uint64_t epoch_in(MemberId member, const crypto::NodeId& host);
-
-// Takes time in the number of values and members. `only_queues`: it reads no other queue or group.
-Rosters read_rosters(const NodePort& node, const std::set<std::string>* only_queues = nullptr);
 
 // The living members by their labels. `own_workers`: this host's value may lag behind a worker that
 // has just come or gone.
@@ -64,7 +107,7 @@ std::vector<api::GroupHost> list_hosts(const Roster& roster, const crypto::NodeI
                                        std::optional<std::uint64_t> own_workers,
                                        MemberNames& names);
 
-// Whether the ACLs of the network let that host into that group or queue.
+// Rosters::admits(), for a caller that has read no rosters.
 bool may_join(const gossip::KeepingSnapshot& keeping, const crypto::NodeId& host,
               const GroupName& group);
 

@@ -119,6 +119,8 @@ public:
     virtual std::optional<Refusal> set_value(const gossip::ValueOrder& order) = 0;
     virtual std::optional<Refusal> unset_value(const std::string& key) = 0;
     virtual std::vector<const gossip::Value*> values() const = 0;
+    // The values of one key, by host. It takes no time for the other keys.
+    virtual std::vector<const gossip::Value*> values_of(const std::string& key) const = 0;
     virtual bool has_used_key(const crypto::NodeId& host, const std::string& key) const = 0;
 };
 

@@ -65,7 +65,7 @@ std::optional<ApiError> name_holders(api::QueueRecord& record, const GroupName& 
         const std::string label = member == nullptr ? crypto::short_text(host) : member->name;
         if (member != nullptr && member->is_too_old())
             return ApiError{"bad_request", label + " runs a release before 0.6.0: upgrade it"};
-        if (rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue))
+        if (rosters.retired.contains(host) || !rosters.admits(host, queue))
             return ApiError{"no_role", label + " is retired, or has no role for " + queue.key()};
         if (std::ranges::count(names, holder_name(host)) == 0) names.push_back(holder_name(host));
     }

@@ -215,7 +215,7 @@ void DurableQueues::learn_records(const Rosters& rosters) {
         Entry& entry = entry_of(name);
         api::QueueRecord record = entry.record;
         for (const Roster::Record& told : roster.records)
-            if (told.queue.holders.size() <= HolderChoice::kNamedMax)
+            if (told.queue != record && told.queue.holders.size() <= HolderChoice::kNamedMax)
                 record = (told.is_alive ? merged_with_living : merged)(record, told.queue);
         if (entry.queue && entry.record.created <= record.deleted)
             learn_deletion(name, entry, record, rosters);
@@ -323,8 +323,7 @@ Rosters DurableQueues::refresh() {
     refreshed_at_ = now().monotonic;
     std::set<std::string> names = to_follow_.take_due(refreshed_at_);
     const bool is_for_all = std::exchange(are_all_stale_, false);
-    Rosters rosters = read_rosters(services_.node, is_for_all ? nullptr : &names);
-    refresh_pause_ = rosters.pause;
+    Rosters rosters = is_for_all ? rosters_.read_all() : rosters_.read(names);
     if (is_for_all) {
         for (const auto& [name, entry] : entries_) names.insert(name);
         for (const auto& [name, roster] : rosters.by_queue) names.insert(name);
@@ -348,6 +347,7 @@ Rosters DurableQueues::refresh() {
 void DurableQueues::follow(const std::string& name, Entry& entry, const Rosters& rosters,
                            Others others) {
     to_follow_.cancel(name);
+    entry.rests_until = refreshed_at_ + rosters.of({name, true}).pause();
     const std::uint64_t term = entry.record.term;
     if (entry.queue) to_follow_.set(name, entry.queue->follow(rosters, others));
     if (!has_stopped_) plan_passing_on(name, entry, rosters);
@@ -406,12 +406,12 @@ void DurableQueues::handle_event(const gossip::Event& event) {
         note_change_of_all();
     } else if (event.name.ends_with(api::kStateSuffix) &&
                event.name != GroupName{name, true}.key()) {
-        to_follow_.set(name, refreshed_at_ + kCountsPause + 4 * refresh_pause_);
+        to_follow_.set(name, refreshed_at_ + kCountsPause);
     } else {
-        if (const auto found = entries_.find(name); found != entries_.end())
-            tell_member(found->second);
+        const auto found = entries_.find(name);
+        if (found != entries_.end()) tell_member(found->second);
         // Publishers and workers would be refused while a new queue waits to be read.
-        note_change(name, exists(name) ? refreshed_at_ + refresh_pause_ : Instant{});
+        note_change(name, exists(name) ? found->second.rests_until : Instant{});
     }
 }
 
@@ -593,7 +593,7 @@ std::optional<ApiError> DurableQueues::refuse_change(const std::string& name,
     if (has_stopped_) return error_of(refusals::kLeaving);
     if (rosters.keeping.own != gossip::Standing::in) return error_of(refusals::kNotIn);
     const GroupName queue{name, true};
-    if (may_join(rosters.keeping, rosters.snapshot.self, queue)) return std::nullopt;
+    if (rosters.admits(rosters.snapshot.self, queue)) return std::nullopt;
     return ApiError{"no_role", "an ACL restricts " + queue.key() +
                                    " to other roles: see `hearsay network rules`"};
 }
@@ -675,7 +675,7 @@ std::optional<ApiError> DurableQueues::remove_if_empty(
                             "; to delete the queue with its jobs, add --yes, or \"force\" in a "
                             "program"};
     };
-    const api::Queue listed = find(name)->describe(read_rosters(services_.node));
+    const api::Queue listed = find(name)->describe(rosters_.read({name}));
     const auto offline = std::ranges::find(listed.holders, "offline", &api::QueueHolder::state);
     if (offline != listed.holders.end())
         return needs_force("the holder " + offline->label + " is offline, and may have jobs of " +
@@ -880,9 +880,9 @@ std::string DurableQueues::warn_of_losing(const crypto::NodeId& host) {
     return warn_of_lost_host(all(), rosters, host);
 }
 
-api::Texts DurableQueues::warn_of_decision(const std::optional<crypto::NodeId>& banned) const {
+api::Texts DurableQueues::warn_of_decision(const std::optional<crypto::NodeId>& banned) {
     if (living_.empty()) return {};
-    return warn_of_lost_rights(all(), read_rosters(services_.node), banned);
+    return warn_of_lost_rights(all(), rosters_.read_all(), banned);
 }
 
 std::optional<ApiError> DurableQueues::release(const std::string& name,
@@ -901,7 +901,7 @@ std::optional<ApiError> DurableQueues::allow_import(const std::string& name,
 
 // This host's own value may lag behind a worker that has just come or gone.
 std::string DurableQueues::unrecallable_workers(const std::string& name) {
-    const Rosters rosters = read_rosters(services_.node);
+    const Rosters rosters = rosters_.read({name});
     const crypto::NodeId& self = rosters.snapshot.self;
     api::Texts labels;
     if (LocalQueue::Seat* const seat = exists(name) ? entries_.at(name).queue->seat() : nullptr) {

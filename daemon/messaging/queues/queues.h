@@ -99,7 +99,7 @@ public:
     std::optional<ApiError> retire(bool is_on, std::uint64_t& jobs);
     // See access_changes.h for these four.
     std::string warn_of_losing(const crypto::NodeId& host);
-    api::Texts warn_of_decision(const std::optional<crypto::NodeId>& banned) const;
+    api::Texts warn_of_decision(const std::optional<crypto::NodeId>& banned);
     std::optional<ApiError> release(const std::string& name, const crypto::NodeId& publisher);
     std::optional<ApiError> allow_import(const std::string& name, const crypto::NetworkId& former);
     // The labels of the hosts on which a worker of that queue takes no recalls.
@@ -125,6 +125,7 @@ public:
     void serve();
     // How often it has visited a queue.
     std::uint64_t count_visits() const { return visits_; }
+    const RosterReader::Counts& count_values() const { return rosters_.counts(); }
     std::optional<Instant> next_deadline() const;
     // The daemon stops. Precondition: the node has not been told yet.
     void leave(Duration spent);
@@ -147,6 +148,7 @@ private:
         std::unique_ptr<LocalQueue> queue{};  // null: it has been deleted
         std::uint64_t number = 0;  // of that queue, in the order in which this host has met them
         Instant changed_at{};      // when its record or one of its values last did
+        Instant rests_until{};     // see Roster::pause()
         // While this host is no member: from when on, and until when, its value has the record.
         Instant passes_on_from = Instant::max();
         Instant passes_on_until = Instant::max();
@@ -217,9 +219,9 @@ private:
     bool are_all_stale_ = true;  // as members or rules have changed
     bool is_look_due_ = false;
     bool was_draining_ = false;
+    RosterReader rosters_{services_.node, true};
     QueueTimers to_follow_;  // whose values have to be read again
     Instant refreshed_at_{};
-    Duration refresh_pause_{};  // see Rosters::pause
     Instant all_changed_at_{};
     Bytes hosts_;  // see describe_hosts()
     Now served_at_ = now();

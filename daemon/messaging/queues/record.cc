@@ -9,15 +9,9 @@
 namespace hearsay::host {
 namespace {
 
-const gossip::KeepingSnapshot::Host* decided_on(const Rosters& rosters, const crypto::NodeId& id) {
-    const auto found =
-        std::ranges::find(rosters.keeping.hosts, id, &gossip::KeepingSnapshot::Host::id);
-    return found == rosters.keeping.hosts.end() ? nullptr : &*found;
-}
-
 // It is likely to go, or to have a slow link.
 bool is_transient(const Rosters& rosters, const crypto::NodeId& id) {
-    const auto* const decided = decided_on(rosters, id);
+    const auto* const decided = rosters.decided_on(id);
     return rosters.member(id)->is_leaf || (decided != nullptr && decided->is_passing);
 }
 
@@ -147,8 +141,8 @@ std::vector<crypto::NodeId> Holders::hosts() const {
 }
 
 bool HolderChoice::is_barred(const Rosters& rosters, const crypto::NodeId& host) const {
-    const auto* const decided = decided_on(rosters, host);
-    return rosters.retired.contains(host) || !may_join(rosters.keeping, host, queue_) ||
+    const auto* const decided = rosters.decided_on(host);
+    return rosters.retired.contains(host) || !rosters.admits(host, queue_) ||
            (decided != nullptr && decided->standing != gossip::Standing::in);
 }
 
@@ -177,14 +171,14 @@ Holders HolderChoice::resolve(const api::QueueRecord& record, const Rosters& ros
     const auto& states = rosters.of(queue_).states;
     for (const std::string& name : record.holders) {
         Holders::Holder& holder = holders.all.emplace_back(Holders::Holder{name});
-        for (const auto& host : rosters.keeping.hosts)  // also one that is banned
-            if (holder_name(host.id) == name) holder.id = host.id;
+        const crypto::NodeId* const host = rosters.host_with_prefix(name);  // also a banned one
+        if (host != nullptr && holder_name(*host) == name) holder.id = *host;
         const gossip::MemberSnapshot* const member = rosters.member(holder.id);
         if (member == nullptr) continue;
         holder.epoch = member->epoch;
         holder.is_self = member->is_self;
         holder.is_alive = member->is_self || (!member->is_gone() && member->has_presence &&
-                                              may_join(rosters.keeping, member->id, queue_));
+                                              rosters.admits(member->id, queue_));
         if (const auto state = states.find(holder.id); state != states.end())
             holder.state = api::read_leniently<api::HolderState>(state->second);
         holders.has_self |= holder.is_self;
@@ -205,7 +199,7 @@ Holders HolderChoice::update(api::QueueRecord& record, const Rosters& rosters, b
     away_since_ = std::move(away);
     // A host that may not announce a choice would be alone with it.
     const crypto::NodeId& self = rosters.snapshot.self;
-    if (are_known && may_join(rosters.keeping, self, queue_)) {
+    if (are_known && rosters.admits(self, queue_)) {
         if (api::Texts stranded = still_stranded(record, holders, rosters, own);
             stranded != record.stranded) {
             record.stranded = std::move(stranded);
@@ -225,7 +219,7 @@ void HolderChoice::strand_barred(api::QueueRecord& record, const Rosters& roster
     const Holders holders = resolve(record, rosters);
     if (std::ranges::any_of(holders.all, &Holders::Holder::has_all)) return;
     for (const Holders::Holder& holder : holders.all)
-        if (rosters.member(holder.id) != nullptr && !may_join(rosters.keeping, holder.id, queue_) &&
+        if (rosters.member(holder.id) != nullptr && !rosters.admits(holder.id, queue_) &&
             !is_stranded(record, holder.id) && record.stranded.size() < kNamedMax)
             record.stranded.push_back(holder.name);
 }
@@ -244,8 +238,7 @@ api::Texts HolderChoice::still_stranded(const api::QueueRecord& record, const Ho
     bool has_source = false;
     for (const gossip::MemberSnapshot& host : rosters.snapshot.members) {
         if (!is_stranded(record, host.id)) continue;
-        if (own.emptied.contains(host.id) ||
-            (!host.is_gone() && may_join(rosters.keeping, host.id, queue_)))
+        if (own.emptied.contains(host.id) || (!host.is_gone() && rosters.admits(host.id, queue_)))
             has_source = true;
         else if (host.is_gone())
             has_absent = true;

@@ -126,6 +126,9 @@ public:
         return engine_.unset_value(key, now());
     }
     std::vector<const gossip::Value*> values() const override { return engine_.values(now()); }
+    std::vector<const gossip::Value*> values_of(const std::string& key) const override {
+        return engine_.values(now(), &key);
+    }
     gossip::SyncStatus sync() const override { return engine_.sync(); }
     bool has_used_key(const crypto::NodeId& host, const std::string& key) const override {
         return engine_.has_used_key(host, key);

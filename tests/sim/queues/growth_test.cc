@@ -128,6 +128,42 @@ TEST_CASE("a start of workers costs a record for each host, and a restart a few"
     start_and_restart(GENERATE(Sharing::queue, Sharing::group), 24, 4);
 }
 
+TEST_CASE("a changed value is parsed once, and only its own queue or group is read again",
+          "[sim][growth]") {
+    constexpr std::size_t kSize = 8;
+    const bool is_queue = GENERATE(true, false);
+    Fleet fleet(is_queue ? Sharing::queue : Sharing::group, kSize, 10);
+    fleet.start_workers();
+    fleet.network.run_for(10min);
+    std::vector<Daemon*> daemons(kSize);
+    fleet.hosts.on_turn = [&](std::size_t host, Daemon& daemon) { daemons[host] = &daemon; };
+    fleet.network.run_for(host::Messaging::kHousekeepingInterval);
+    const auto count = [&] {
+        host::Messaging& messaging = daemons.front()->messaging();
+        return is_queue ? messaging.queues().count_values() : messaging.groups().count_values();
+    };
+    // Housekeeping reads all groups, so the change follows it.
+    const std::uint64_t read = count().read;
+    for (int i = 0; i < 1000 && !is_queue && count().read == read; ++i) fleet.network.run_for(20ms);
+
+    const host::RosterReader::Counts before = count();
+    Connection worker(*daemons.back(), 256, [](std::size_t) {});
+    host::Messaging& last = daemons.back()->messaging();
+    const host::WorkRequest request{{"q3", is_queue}, {"q3/*"}, {}, 4};
+    REQUIRE(!(is_queue ? last.queues().subscribe(request, worker)
+                       : last.groups().subscribe(request, worker)));
+    fleet.hosts.wake(kSize - 1);
+    fleet.network.run_for(1s);
+    CHECK(count().parsed - before.parsed == 1);
+    CHECK(count().read - before.read == kSize);
+
+    // A list reads all values, and parses none again.
+    host::Messaging& first = daemons.front()->messaging();
+    CHECK((is_queue ? first.queues().list().queues.at(3).workers
+                    : first.groups().list(false).at(3).workers) == kSize + 1);
+    CHECK(count().parsed - before.parsed == 1);
+}
+
 TEST_CASE("workers of 20 queues start on 64 hosts, and one restarts", "[.][sim][growth][many]") {
     start_and_restart(Sharing::queue, 64, 20);
 }

@@ -189,17 +189,29 @@ bool Board::is_ahead(const Value& value, WallTime now) const {
     return value.version > now.ms + whole_ms(core_.config.flood.clock_skew_max);
 }
 
+bool Board::stands(const Value& value, WallTime now) const {
+    return value.host == core_.self_id || !is_over(value, now);
+}
+
+bool Board::is_listed(const Value& value, WallTime now) const {
+    return value.is_set && (value.until_ms == 0 || value.until_ms > now.ms) && stands(value, now) &&
+           keeping_.is_heard(value.host) && !config::is_routing_key(value.key);
+}
+
+std::vector<const Value*> Board::list(const std::string& key, Now now) const {
+    std::vector<const Value*> result = table_.with_key(key);
+    std::erase_if(result, [&](const Value* value) { return !is_listed(*value, now.wall); });
+    return result;
+}
+
 std::vector<const Value*> Board::list(Now now) const {
     std::vector<const Value*> result;
     std::unordered_map<std::string_view, std::uint64_t> superseded_until;
     for (const SignedValue* value : table_.all()) {
         const Value& says = value->says;
-        const bool is_current = says.until_ms == 0 || says.until_ms > now.wall.ms;
-        const bool stands = says.host == core_.self_id || !is_over(says, now.wall);
-        if (says.is_set && is_current && stands && keeping_.is_heard(says.host) &&
-            !config::is_routing_key(says.key))
-            result.push_back(&says);
-        if (const auto said = stands ? trusted_supersession(says, now.wall) : std::nullopt)
+        if (is_listed(says, now.wall)) result.push_back(&says);
+        if (!stands(says, now.wall)) continue;
+        if (const auto said = trusted_supersession(says, now.wall))
             superseded_until[said->key] = std::max(superseded_until[said->key], said->until_ms);
     }
     for (const Value* const value : result)

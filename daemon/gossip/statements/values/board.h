@@ -56,6 +56,8 @@ public:
     // Set and not over, by hosts that belong to the network: by host, then key. It brings their
     // `is_superseded` up to date.
     std::vector<const Value*> list(Now now) const;
+    // The values that list() has with this key. It leaves their `is_superseded` as it is.
+    std::vector<const Value*> list(const std::string& key, Now now) const;
     bool has_record(const crypto::NodeId& host, const std::string& key) const {
         return table_.find(host, key) != nullptr;
     }
@@ -95,6 +97,8 @@ private:
 
     static Version version_of(const Value& value) { return {value.host, value.key, value.version}; }
     bool is_over(const Value& value, WallTime now) const;
+    bool stands(const Value& value, WallTime now) const;
+    bool is_listed(const Value& value, WallTime now) const;
     const Value* value_to_evict_for(const crypto::NodeId& host) const;
     bool has_room_for(const Value& value) const;
     bool is_ahead(const Value& value, WallTime now) const;

@@ -13,7 +13,7 @@ namespace {
 constexpr crypto::Label kValueLabel = crypto::label("hearsay/v1/value");
 constexpr std::uint8_t kFlagSet = 1;
 constexpr std::uint8_t kFlagHeld = 2;
-// Beside key and text, about: the nodes of two maps and a place in a list.
+// Beside key and text, about: the nodes of its maps and a place in a list.
 constexpr std::size_t kOverhead = 400;
 
 void write_body(const Value& value, ByteWriter& writer) {
@@ -108,12 +108,14 @@ void ValueTable::put(SignedValue value) {
     sums_.add(held.value, held.place_hash, held.hash);
     bytes_ += bytes_of_value(held.value.says);
     ++counts_[place.first];
+    by_key_[{held.value.says.key, place.first}] = &held.value.says;
 }
 
 ValueTable::Table::iterator ValueTable::erase(Table::iterator held) {
     const Held& gone = held->second;
     sums_.remove(gone.value, gone.place_hash, gone.hash);
     bytes_ -= bytes_of_value(gone.value.says);
+    by_key_.erase({gone.value.says.key, gone.value.says.host});
     const auto count = counts_.find(held->first.first);
     if (--count->second == 0) counts_.erase(count);
     return held_.erase(held);
@@ -155,8 +157,9 @@ std::vector<const SignedValue*> ValueTable::of(const crypto::NodeId& host) const
 
 std::vector<const Value*> ValueTable::with_key(const std::string& key) const {
     std::vector<const Value*> result;
-    for (const auto& [host, count] : counts_)
-        if (const SignedValue* const value = find(host, key)) result.push_back(&value->says);
+    for (auto next = by_key_.lower_bound({key, {}});
+         next != by_key_.end() && next->first.first == key; ++next)
+        result.push_back(next->second);
     return result;
 }
 

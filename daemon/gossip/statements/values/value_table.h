@@ -49,7 +49,7 @@ public:
     // By host, then key.
     std::vector<const SignedValue*> all() const;
     std::vector<const SignedValue*> of(const crypto::NodeId& host) const;
-    // By host. Takes time in the number of hosts.
+    // By host.
     std::vector<const Value*> with_key(const std::string& key) const;
 
 private:
@@ -63,6 +63,7 @@ private:
     Table::iterator erase(Table::iterator held);
 
     Table held_;
+    std::map<std::pair<std::string_view, crypto::NodeId>, const Value*> by_key_;  // into `held_`
     std::map<crypto::NodeId, std::size_t> counts_;
     SumTree<SignedValue> sums_;
     std::size_t bytes_ = 0;

@@ -136,6 +136,11 @@ public:
         for (const auto& [key, value] : own_values) result.push_back(&value);
         return result;
     }
+    std::vector<const gossip::Value*> values_of(const std::string& key) const override {
+        std::vector<const gossip::Value*> result = values();
+        std::erase_if(result, [&](const gossip::Value* value) { return value->key != key; });
+        return result;
+    }
     const std::vector<config::Tag>& tags() const override { return node_tags; }
     std::vector<config::Tag> stored_tags;
     const std::vector<config::Tag>& persistent_tags() const override { return stored_tags; }
