@@ -168,7 +168,8 @@ bool QueueGroups::take(const gossip::Delivery& delivery) {
 void QueueGroups::handle_event(const gossip::Event& event) {
     using enum gossip::EventKind;
     if (event.kind == sync_changed) follow_sync();
-    if (event.kind == link_lost || event.kind == member_suspected) return;
+    if (event.kind == link_lost || event.kind == slow_link || event.kind == member_suspected)
+        return;
     if (event.kind == value_changed &&
         (!event.name.starts_with(api::kGroupPrefix) || event.name.ends_with(api::kStateSuffix)))
         return;

@@ -390,7 +390,9 @@ bool DurableQueues::take(const gossip::Delivery& delivery) {
 
 void DurableQueues::handle_event(const gossip::Event& event) {
     using enum gossip::EventKind;
-    if (event.kind == link_lost || event.kind == member_suspected) return;
+    // These change no roster, and an overloaded host has many.
+    if (event.kind == link_lost || event.kind == slow_link || event.kind == member_suspected)
+        return;
     if (event.kind == value_changed ? !event.name.starts_with(api::kQueuePrefix)
                                     : entries_.empty() && other_networks_.empty())
         return;
@@ -401,8 +403,10 @@ void DurableQueues::handle_event(const gossip::Event& event) {
     std::string name;  // of the one queue that it concerns
     if (event.kind == value_changed) name = event.name.substr(api::kQueuePrefix.size());
     name.resize(std::min(name.size(), name.find('/')));
-    if (!NamedReaders::is_valid_name(name)) {
+    if (event.kind == messages_missed || event.kind == requests_missed) {
         for (Entry* const entry : living_) tell_member(*entry);
+        wake_all();
+    } else if (!NamedReaders::is_valid_name(name)) {
         note_change_of_all();
     } else if (event.name.ends_with(api::kStateSuffix) &&
                event.name != GroupName{name, true}.key()) {

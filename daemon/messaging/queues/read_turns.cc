@@ -32,7 +32,8 @@ void ReadTurns::deal(Audience& audience, const Reads& reads, Instant now, Alarm&
     const std::size_t members = group->view().members().size();
     for (Offer& offer : audience.offers) {
         std::erase_if(offer.jobs, [&](const JobId& id) { return is_taken(id); });
-        offer.since = offer.since.value_or(now);
+        // Nobody is granted a job until the view is agreed, so further readers would not help.
+        offer.since = group->view().is_agreed() ? offer.since.value_or(now) : now;
         const auto rounds = std::min<Duration::rep>((now - *offer.since) / Group::kHeadStart, 16);
         const std::size_t wanted = offer.jobs.size() << rounds;
         if (wanted >= members) {
