@@ -118,6 +118,18 @@ class Keeping(JobsCase):
         self.assert_done([self.worker(c)], [1, 2])
         self.await_count([a, b, c], waiting=0)
 
+    def test_a_new_queue_reaches_back_to_messages_that_are_addressed_to_no_holder(self):
+        a, b, c, d = self.network_of("a", "b", "c", "d")
+        publish(a, [0])
+        publish(a, [1], to=["c"])
+        a.call("publish.sealed", b"2", topic="jobs/a", to=[key_of(c)])
+        publish(c, [3], to=["c", "d"])
+        a.call("queue.create", queue="work", topics=["jobs/*"], holders=["a", "b"], since=60)
+        self.await_count([a, b], waiting=4)
+        eventually(lambda: all(queue_on(host)["only_here"] == 0 for host in (c, d)), "the recipients to hand over")
+        self.assert_done([self.worker(c)], range(4))
+        self.await_count([a, b], waiting=0, done=4)
+
     def test_holders_that_leave_the_network_one_after_another_are_replaced_at_once(self):
         hosts = self.queue_network("a", "b", "c")
         publish(hosts[0], range(100))
@@ -241,6 +253,8 @@ class Failing(JobsCase):
         self.assert_done([worker], [1])
         self.assertEqual(c.call("queue.retry", queue="work")["count"], 8)
         self.assert_done([worker], range(1, 10))
+        # The worker has connected again after the restart, and may get jobs before b has announced it.
+        eventually(lambda: queue_on(c)["workers"] == 1, "c to hear of the worker")
         self.assertRaisesRegex(Refused, "queue_in_use", c.call, "queue.delete", queue="work")
         self.stop_when_confirmed(worker)
         publish(c, range(5000))
