@@ -1,7 +1,9 @@
-"""64 hosts with a worker for each of 20 queues restart one after another under load, and repeat no job.
+"""64 hosts start a worker for each of 20 queues at once, and then restart one after another under load.
+No job is repeated, and no host is taken for failed.
 
 HEARSAY_HOSTS, HEARSAY_QUEUES and HEARSAY_RATE (jobs a second) choose other sizes."""
 import collections
+import concurrent.futures
 import json
 import os
 import resource
@@ -17,7 +19,7 @@ QUEUES = int(os.environ.get("HEARSAY_QUEUES", 20))
 RATE = float(os.environ.get("HEARSAY_RATE", 20))
 LIMIT = 2  # jobs of one worker
 JOB_SECONDS = 0.05
-LOAD_SECONDS = 2  # after each stop and each start
+LOAD_SECONDS = 0.5  # before each stop and each start
 
 
 class ResumingWorker(jobs.Worker):
@@ -48,6 +50,17 @@ class Load:
                 self.count += 1
 
 
+def start_workers(hosts, queues):
+    with concurrent.futures.ThreadPoolExecutor(len(hosts)) as pool:
+        by_host = pool.map(lambda host: [ResumingWorker(host, queue) for queue in queues], hosts)
+        return [worker for workers in by_host for worker in workers]
+
+
+def failures_logged_by(hosts):
+    """Each of them is false, since a host that is stopped says that it leaves."""
+    return [f"{host.name}: {line}" for host in hosts for line in host.log.splitlines() if ") has failed" in line]
+
+
 def a_rolling_restart_repeats_no_job(lab):
     if HOSTS > 30:
         require_neighbour_entries(2 * HOSTS * HOSTS)
@@ -62,7 +75,7 @@ def a_rolling_restart_repeats_no_job(lab):
         return all(sum(map(claim, host.call("queues")["queues"])) == QUEUES for host in hosts)
 
     eventually(lambda: all_show(lambda queue: queue["copies"] == 3), "each queue has three copies", 60)
-    workers = [ResumingWorker(host, queue) for host in hosts for queue in queues]
+    workers = start_workers(hosts, queues)
     eventually(lambda: all_show(lambda queue: queue["workers"] == HOSTS), "all hosts know all workers", 60)
 
     load = Load(queues)
@@ -72,16 +85,18 @@ def a_rolling_restart_repeats_no_job(lab):
         assert host.stop(timeout=10) == 0, host.name
         load.publish_for(publisher, LOAD_SECONDS)
         start_hosts([host])
-    eventually(lambda: len(set(jobs.done_by(*workers))) == load.count, "all jobs are done", 90)
-    time.sleep(LOAD_SECONDS)
+        eventually(lambda: len(set(jobs.done_by(*workers))) == load.count, "all jobs are done", 90)
+    time.sleep(2)  # for a late repeat
 
     starts = [start for worker in workers for start in worker.starts]
     repeated = [number for number, count in collections.Counter(start.number for start in starts).items() if count > 1]
-    print(f"{load.count} jobs, {len(repeated)} repeated; the first host has verified "
+    failures = failures_logged_by(hosts)
+    print(f"{load.count} jobs, {len(repeated)} repeated, {len(failures)} false failures; the first host has verified "
           f"{counter(hosts[0], 'batches_verified')} batches since its restart")
     for worker in workers:
         worker.stop()
     assert not repeated, repeated
+    assert not failures, failures[:20]
 
 
 if __name__ == "__main__":
