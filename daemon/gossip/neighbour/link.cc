@@ -276,22 +276,25 @@ ChunkRef Link::queued_ref(const StoredBatch& batch, std::uint16_t index) const {
     return ref;
 }
 
-void Link::queue_chunk(StoredBatch& batch, std::uint16_t index) {
+void Link::queue_chunks(StoredBatch& batch, std::uint16_t first, std::size_t count) {
     if (service_ != Service::all && (batch.is_message() || service_ == Service::nothing)) return;
-    StoredChunk& chunk = batch.chunks[index];
-    if ((chunk.queued_for & mask()) != 0) return;
-    const ChunkRef ref = queued_ref(batch, index);
+    ChunkRef ref = queued_ref(batch, first);
     SendQueue::Lane& lane = chunks_.lane_of(ref);
-    // Short lanes are few, and the flood that has filled the queue must not shut them out.
-    if (ref.is_bulk ? bulk_queued() >= kBulkQueuedMax
-                    : lane.size() >= SendQueue::kShortLane &&
-                          chunks_.quick_size(ref.is_catch_up) >= kChunksQueuedMax) {
-        core_.count(Counter::queue_dropped);
-        return;
+    std::size_t queued = ref.is_bulk ? bulk_queued() : chunks_.quick_size(ref.is_catch_up);
+    for (; ref.index < first + count; ++ref.index) {
+        StoredChunk& chunk = batch.chunks[ref.index];
+        if ((chunk.queued_for & mask()) != 0) continue;
+        // Short lanes are few, and the flood that has filled the queue must not shut them out.
+        if (ref.is_bulk ? queued >= kBulkQueuedMax
+                        : queued >= kChunksQueuedMax && lane.size() >= SendQueue::kShortLane) {
+            core_.count(Counter::queue_dropped);
+            continue;
+        }
+        touch();
+        chunk.queued_for |= mask();
+        lane.push_back(ref);
+        ++queued;
     }
-    touch();
-    chunk.queued_for |= mask();
-    lane.push_back(ref);
 }
 
 bool Link::has_time_for(const StoredBatch& batch, Instant now) {

@@ -125,7 +125,9 @@ public:
     // The kernel would not send a datagram of that size to it.
     void handle_refused_size(std::size_t size, Instant now);
 
-    void queue_chunk(StoredBatch& batch, std::uint16_t index);
+    void queue_chunk(StoredBatch& batch, std::uint16_t index) { queue_chunks(batch, index, 1); }
+    // Precondition: they share a lane, so the first chunk of a large message comes alone.
+    void queue_chunks(StoredBatch& batch, std::uint16_t first, std::size_t count);
     // False: the link is too congested to take this batch now, or to deliver it while it lives.
     bool has_time_for(const StoredBatch& batch, Instant now);
     // On a narrow link, where a want often crosses the chunk that it asks for.

@@ -42,7 +42,7 @@ void Intake::handle_chunk(Link& from, const wire::Chunk& chunk, Now now) {
     if (!chunk.has_header) {
         StoredBatch* batch = parts_.store.find(chunk.uid);
         if (batch != nullptr && chunk.index < batch->chunks.size())
-            handle_known_chunk(from, *batch, chunk, now);
+            handle_known_chunks(from, *batch, {&chunk, 1}, now);
         else
             core_.count(dedup_.contains(chunk.uid) ? Counter::duplicates
                                                    : Counter::refused_unknown_batch);
@@ -64,9 +64,15 @@ void Intake::handle_chunk(Link& from, const wire::Chunk& chunk, Now now) {
     start_check(from, chunk, now);
 }
 
+// Most bundles continue a batch whose header has been verified, and need only their proof.
 void Intake::handle_bundle(Link& from, const wire::Bundle& bundle, Now now) {
     proofs_.begin_bundle(bundle);
-    for (const wire::Chunk& chunk : bundle.chunks) handle_chunk(from, chunk, now);
+    const wire::Chunk& first = bundle.chunks.front();
+    StoredBatch* const batch = find_stored(first);
+    if (batch != nullptr && (!first.has_header || batch->signature == first.signature))
+        handle_known_chunks(from, *batch, bundle.chunks, now);
+    else
+        for (const wire::Chunk& chunk : bundle.chunks) handle_chunk(from, chunk, now);
     proofs_.end_bundle();
 }
 
@@ -84,22 +90,24 @@ void Intake::look_ahead(ByteView plaintext, wire::Codec& codec, wire::FrameArena
     proofs_.hash();
 }
 
+// Returns the batch that has the chunk's uid, or the message that has its number.
+StoredBatch* Intake::find_stored(const wire::Chunk& chunk) const {
+    if (!chunk.has_header) return parts_.store.find(chunk.uid);
+    const Stream* const stream = wire::is_message(chunk.header.kind)
+                                     ? parts_.streams.find(stream_of(chunk.header))
+                                     : nullptr;
+    if (stream == nullptr) return nullptr;
+    const auto stored = stream->slots.find(chunk.header.seq);
+    return stored == stream->slots.end() ? nullptr : &parts_.store.at(stored->second);
+}
+
 // To guess wrong costs a hash, now or later.
 bool Intake::is_news(const wire::Chunk& chunk) const {
-    const StoredBatch* batch = nullptr;
-    if (!chunk.has_header) {
-        batch = parts_.store.find(chunk.uid);
-        if (batch == nullptr) return false;
-    } else {
-        if (!wire::is_message(chunk.header.kind)) return false;
-        const Stream* const stream = parts_.streams.find(stream_of(chunk.header));
-        if (stream == nullptr) return true;
-        if (stream->settled.is_settled(chunk.header.seq)) return false;
-        const auto stored = stream->slots.find(chunk.header.seq);
-        if (stored == stream->slots.end()) return true;
-        batch = &parts_.store.at(stored->second);
-    }
-    return chunk.index < batch->chunks.size() && !batch->chunks[chunk.index].is_held;
+    if (const StoredBatch* const batch = find_stored(chunk))
+        return chunk.index < batch->chunks.size() && !batch->chunks[chunk.index].is_held;
+    if (!chunk.has_header || !wire::is_message(chunk.header.kind)) return false;
+    const Stream* const stream = parts_.streams.find(stream_of(chunk.header));
+    return stream == nullptr || !stream->settled.is_settled(chunk.header.seq);
 }
 
 // ---- before anything is spent: cheap, and without a trace ---------------------------------------
@@ -145,7 +153,7 @@ Intake::Gate Intake::check_message(Link& from, const wire::Chunk& chunk, Now now
     if (stored != stream->slots.end()) {
         StoredBatch& batch = parts_.store.at(stored->second);
         if (batch.signature == chunk.signature) {
-            handle_known_chunk(from, batch, chunk, now);
+            handle_known_chunks(from, batch, {&chunk, 1}, now);
             return Gate::refused;
         }
         // Another batch at a taken seq: checked only to catch a publisher that signs two.
@@ -208,7 +216,7 @@ void Intake::start_check(Link& from, const wire::Chunk& chunk, Now now) {
     if (batch != nullptr || dedup_.contains(uid)) {
         // Every neighbour brings each accusation: copies are not charged to its publisher.
         rates_.give_back(chunk.header);
-        if (batch != nullptr) return handle_known_chunk(from, *batch, chunk, now);
+        if (batch != nullptr) return handle_known_chunks(from, *batch, {&chunk, 1}, now);
         core_.count(Counter::duplicates);
         return;
     }
@@ -323,7 +331,7 @@ void Intake::flood(StoredBatch& batch, Instant now) {
     batch.is_history = now - batch.published_at >= 4 * kHistoryAge;
     parts_.streams.note_whole(*stream, batch.header.seq);
     spread_.note_whole(batch, now);
-    for (std::uint16_t i = 0; i < batch.header.chunk_count; ++i) spread_.relay(batch, i, now);
+    spread_.relay(batch, 0, batch.chunks.size(), now);
 }
 
 void Intake::flood(const StreamKey& key, wire::NumberRange numbers, Instant now) {
@@ -444,50 +452,65 @@ void Intake::store_chunks(StoredBatch& batch, PendingBatch& pending, Now now) {
         if (batch.is_message() && !batch.is_routed) core_.message_bytes += parked.bytes.size();
         parts_.store.add_chunk(batch, chunk, std::move(parked.bytes));
         batch.chunks[parked.index].held_by |= parked.from;
-        spread_.relay(batch, parked.index, now.monotonic);
+        spread_.relay(batch, parked.index, 1, now.monotonic);
     }
     if (batch.is_whole()) settle(batch, now);
     make_room(batch);
 }
 
-void Intake::handle_known_chunk(Link& from, StoredBatch& batch, const wire::Chunk& chunk, Now now) {
+// The chunks are consecutive. Each run of new ones is passed on as a whole.
+void Intake::handle_known_chunks(Link& from, StoredBatch& batch,
+                                 std::span<const wire::Chunk> chunks, Now now) {
+    while (!chunks.empty()) {
+        std::size_t count = 0;
+        while (count < chunks.size() && add_known_chunk(from, batch, chunks[count], now.monotonic))
+            ++count;
+        if (count > 0) {
+            if (batch.is_message())
+                parts_.backpressure.note_received(from, batch.header.publisher, now.monotonic);
+            spread_.relay(batch, chunks.front().index, count, now.monotonic);
+            if (batch.is_whole()) settle(batch, now);
+            make_room(batch);
+        }
+        chunks = chunks.subspan(std::min(count + 1, chunks.size()));
+    }
+}
+
+// Returns false if the chunk is a duplicate, or is refused.
+bool Intake::add_known_chunk(Link& from, StoredBatch& batch, const wire::Chunk& chunk,
+                             Instant now) {
     // A header of its own may have come with it, and it may lie about the number of chunks.
     if (chunk.index >= batch.chunks.size()) {
         core_.count(Counter::refused_inconsistent);
-        return;
+        return false;
     }
     StoredChunk& stored = batch.chunks[chunk.index];
     if (stored.is_held) {
         if (chunk.index == 0 && batch.is_message())
-            parts_.tree.note_batch(from, batch.header, stored.held_by, now.monotonic);
+            parts_.tree.note_batch(from, batch.header, stored.held_by, now);
         stored.held_by |= from.mask();
         parts_.fetch.add_source(batch, from, false);
         core_.count(Counter::duplicates);
         // The flood may have to pass through this host.
-        if (batch.is_routed) flood(batch, now.monotonic);
-        return;
+        if (batch.is_routed) flood(batch, now);
+        return false;
     }
     const std::size_t bytes_max = wire::chunk_bytes_max(batch.topic.size(), batch.chunks.size());
     if (chunk.bytes.size() > bytes_max || !proofs_.prove(batch.tree, chunk)) {
         // What its short path leans on was lost or is late.
-        if (proofs_.has_short_path(chunk, batch.chunks.size()) &&
-            from.ask_whole_paths(now.monotonic)) {
+        if (proofs_.has_short_path(chunk, batch.chunks.size()) && from.ask_whole_paths(now)) {
             core_.count(Counter::pieces_early);
-            return parts_.fetch.note_useless(batch, chunk.index, from);
+            parts_.fetch.note_useless(batch, chunk.index, from);
+        } else {
+            core_.count(Counter::refused_bad_path);
         }
-        core_.count(Counter::refused_bad_path);
-        return;
+        return false;
     }
     parts_.store.add_chunk(batch, chunk);
     stored.held_by |= from.mask();
-    if (batch.is_large()) parts_.fetch.note_chunk(batch, chunk.index, from, now.monotonic);
-    if (batch.is_message()) {
-        core_.message_bytes += chunk.bytes.size();
-        parts_.backpressure.note_received(from, batch.header.publisher, now.monotonic);
-    }
-    spread_.relay(batch, chunk.index, now.monotonic);
-    if (batch.is_whole()) settle(batch, now);
-    make_room(batch);
+    if (batch.is_large()) parts_.fetch.note_chunk(batch, chunk.index, from, now);
+    if (batch.is_message()) core_.message_bytes += chunk.bytes.size();
+    return true;
 }
 
 // Only the topics are meant. A malformed body has that of its header.
@@ -732,7 +755,7 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     note_stored(stream, batch, now.monotonic);
     if (!batch.is_routed) core_.message_bytes += header.body_size;
     settle(batch, now);
-    for (std::uint16_t i = 0; i < header.chunk_count; ++i) spread_.relay(batch, i, now.monotonic);
+    spread_.relay(batch, 0, batch.chunks.size(), now.monotonic);
     if (batch.is_large() && !batch.is_routed) parts_.fetch.note_published(batch, now.monotonic);
     make_room(batch);
     core_.count(Counter::messages_published, draft.tickets.size());
@@ -783,7 +806,7 @@ void Intake::publish_record(const Publication& publication, Now now) {
     else
         parts_.records.put({batch.header, batch.uid, batch.signature, batch.tree.root(),
                             publication.body});
-    spread_.relay(batch, 0, now.monotonic);
+    spread_.relay(batch, 0, 1, now.monotonic);
 }
 
 // Above whatever was used under our key in this epoch, even by a clone of us.

@@ -118,6 +118,7 @@ private:
         std::uint64_t last_read = 0;  // that subscribers get: no question, answer or copy
     };
 
+    StoredBatch* find_stored(const wire::Chunk& chunk) const;
     bool is_news(const wire::Chunk& chunk) const;
     Gate check_lifetime(const wire::BatchHeader& header, WallTime now);
     Gate check_known(Link& from, const wire::Chunk& chunk, Now now);
@@ -126,7 +127,9 @@ private:
     std::optional<Duration> age_if_past(const Record& record, const Link* from, Now now) const;
     Gate check_record(Link& from, const wire::Chunk& chunk, Instant now);
     void start_check(Link& from, const wire::Chunk& chunk, Now now);
-    void handle_known_chunk(Link& from, StoredBatch& batch, const wire::Chunk& chunk, Now now);
+    void handle_known_chunks(Link& from, StoredBatch& batch, std::span<const wire::Chunk> chunks,
+                             Now now);
+    bool add_known_chunk(Link& from, StoredBatch& batch, const wire::Chunk& chunk, Instant now);
 
     void accept(PendingBatch& pending, Now now);
     void accept_record(PendingBatch& pending, Now now);

@@ -48,17 +48,24 @@ LinkMask Spread::take_told_with_heartbeat(Instant now) {
     return due;
 }
 
-void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
+void Spread::relay(StoredBatch& batch, std::uint16_t first, std::size_t count, Instant now) {
     if (batch.is_routed) return;
-    if (batch.is_large() && index > 0) {
-        if (batch.held_count == Fetch::kPiece) offers_.note_flowing(batch, now);
-        return fetch_.pass_on(batch, index);
+    if (batch.is_large()) {
+        if (first > 0 && batch.held_count >= Fetch::kPiece &&
+            batch.held_count < Fetch::kPiece + count)
+            offers_.note_flowing(batch, now);
+        for (auto index = std::max<std::uint16_t>(first, 1); index < first + count; ++index)
+            fetch_.pass_on(batch, index);
+        if (first > 0) return;
+        count = 1;
     }
     if (!is_relayed(batch)) return;
     const wire::BatchHeader& header = batch.header;
     // Records are rare and urgent: everybody sends them to everybody.
     const LinkMask lazy = batch.is_message() ? lazy_for(batch, now) : 0;
-    LinkMask skipped = batch.chunks[index].held_by;
+    LinkMask skipped = ~LinkMask{0};
+    for (const StoredChunk& chunk : std::span(batch.chunks).subspan(first, count))
+        skipped &= chunk.held_by;
     if (batch.is_message() && !core_.is_leaf()) skipped |= core_.sites.closed_to(header.publisher);
     // Until note_whole().
     if (batch.is_message() && batch.is_judged_by_body()) skipped |= links_.leaves();
@@ -75,20 +82,21 @@ void Spread::relay(StoredBatch& batch, std::uint16_t index, Instant now) {
         else if ((lazy & link.mask()) != 0)
             only_told |= link.mask();
         else
-            push(link, batch, index, now);
+            push(link, batch, first, count, now);
     });
     if (staged != 0) offers_.begin(batch, staged, now);
     if (only_told != 0) announce(batch, only_told, now);
 }
 
 // A batch's first chunk decides for all of it: a part would be of no use.
-void Spread::push(Link& link, StoredBatch& batch, std::uint16_t index, Instant now) {
-    if (batch.is_message() && index == 0 && !link.has_time_for(batch, now))
+void Spread::push(Link& link, StoredBatch& batch, std::uint16_t first, std::size_t count,
+                  Instant now) {
+    if (batch.is_message() && first == 0 && !link.has_time_for(batch, now))
         batch.deferred_for |= link.mask();
     if (batch.is_message() && link.is_slow())
         untold_ |= link.mask();
     else if ((batch.deferred_for & link.mask()) == 0)
-        link.queue_chunk(batch, index);
+        link.queue_chunks(batch, first, count);
 }
 
 // What already waits for it would come late as well, and is dropped. A publisher that begins takes
@@ -114,8 +122,7 @@ void Spread::note_whole(StoredBatch& message, Instant now) {
     if (!message.is_judged_by_body() || message.is_history) return;
     const std::uint16_t count = message.is_large() ? 1 : message.header.chunk_count;
     links_.for_each([&](Link& link) {
-        if (!link.is_leaf() || !filters_.is_pushed(link, message)) return;
-        for (std::uint16_t index = 0; index < count; ++index) push(link, message, index, now);
+        if (link.is_leaf() && filters_.is_pushed(link, message)) push(link, message, 0, count, now);
     });
 }
 
@@ -133,7 +140,7 @@ void Spread::relay_answer(StoredBatch& answer, const MessageId& question, Instan
     if (Link* const to = way_back(question))
         to->queue_chunk(answer, 0);
     else
-        relay(answer, 0, now);
+        relay(answer, 0, 1, now);
 }
 
 void Spread::note_accusation(const StoredBatch& batch) {

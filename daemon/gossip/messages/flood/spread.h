@@ -42,7 +42,8 @@ public:
           deliveries_(deliveries),
           membership_(membership) {}
 
-    void relay(StoredBatch& batch, std::uint16_t index, Instant now);
+    // Passes on `count` consecutive chunks that have just been stored.
+    void relay(StoredBatch& batch, std::uint16_t first, std::size_t count, Instant now);
     void relay_answer(StoredBatch& answer, const MessageId& question, Instant now);
     // The link that brought the question; null: it has gone, or the question, or it takes no
     // answers.
@@ -69,7 +70,7 @@ public:
 private:
     LinkMask lazy_for(const StoredBatch& message, Instant now);
     void announce(const StoredBatch& message, LinkMask to, Instant now);
-    void push(Link& link, StoredBatch& batch, std::uint16_t index, Instant now);
+    void push(Link& link, StoredBatch& batch, std::uint16_t first, std::size_t count, Instant now);
     bool is_relayed(const StoredBatch& batch) const;
 
     const Core& core_;
