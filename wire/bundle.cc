@@ -58,13 +58,12 @@ bool decode_bundle(ByteView bytes, Codec& codec, FrameArena& arena, Bundle& bund
     return reader.at_end();
 }
 
-void encode_fragment(const Fragment& fragment, Bytes& out) {
+void encode_fragment_header(const Fragment& fragment, Bytes& out) {
     out.clear();
     ByteWriter writer(out);
     writer.u16(fragment.bundle);
     writer.u16(fragment.offset);
     writer.u16(fragment.bundle_size);
-    writer.bytes(fragment.bytes);
 }
 
 std::optional<Fragment> decode_fragment(ByteView bytes) {

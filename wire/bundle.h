@@ -45,8 +45,8 @@ struct Fragment {
     bool is_last() const { return offset + bytes.size() == bundle_size; }
 };
 
-// Replaces `out`.
-void encode_fragment(const Fragment& fragment, Bytes& out);
+// Replaces `out` with what stands before the fragment's bytes.
+void encode_fragment_header(const Fragment& fragment, Bytes& out);
 // nullopt: it is empty or reaches beyond its bundle, or that is over kBundleSizeMax.
 std::optional<Fragment> decode_fragment(ByteView bytes);
 

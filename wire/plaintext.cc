@@ -50,11 +50,13 @@ bool PlaintextWriter::add(Codec& codec, const Frame& frame) {
     return true;
 }
 
-bool PlaintextWriter::add_frame(ByteView frame, std::uint8_t extra) {
-    if (frame.empty() || frame.size() > frame_room()) return false;
-    std::copy(frame.begin(), frame.end(), buffer_.begin() + static_cast<std::ptrdiff_t>(
-                                                                used_ + kFrameHeaderSize));
-    close_frame(frame.size(), extra);
+bool PlaintextWriter::add_frame(ByteView head, ByteView rest, std::uint8_t extra) {
+    const std::size_t size = head.size() + rest.size();
+    if (size == 0 || size > frame_room()) return false;
+    std::uint8_t* const frame = buffer_.data() + used_ + kFrameHeaderSize;
+    // In libstdc++ 12, ranges::copy() takes constant bytes one by one.
+    std::copy(rest.begin(), rest.end(), std::copy(head.begin(), head.end(), frame));
+    close_frame(size, extra);
     return true;
 }
 

@@ -126,9 +126,10 @@ public:
     // False when the frame does not fit what is left; nothing is written then.
     bool add(Codec& codec, const Frame& frame);
     // Adds a frame that is already encoded.
-    bool add_encoded(ByteView frame) { return add_frame(frame, 0); }
-    bool add_extra(Extra extra, ByteView frame) {
-        return add_frame(frame, static_cast<std::uint8_t>(extra));
+    bool add_encoded(ByteView frame) { return add_frame(frame, {}, 0); }
+    // The frame consists of `head` and `rest`.
+    bool add_extra(Extra extra, ByteView head, ByteView rest = {}) {
+        return add_frame(head, rest, static_cast<std::uint8_t>(extra));
     }
     // `buffer` begins with the one before and is as long or longer: there is more room.
     void widen(MutableBytes buffer);
@@ -145,7 +146,7 @@ public:
     std::size_t frame_room() const;
 
 private:
-    bool add_frame(ByteView frame, std::uint8_t extra);
+    bool add_frame(ByteView head, ByteView rest, std::uint8_t extra);
     void close_frame(std::size_t size, std::uint8_t extra);
 
     MutableBytes buffer_;

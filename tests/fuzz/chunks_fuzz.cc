@@ -130,10 +130,11 @@ private:
         for (std::size_t at = 0, size = 0; at < bytes.size(); at += size) {
             size = std::min(bytes.size() - at, 1'100 - program_.below(1'000));
             Bytes encoded;
-            wire::encode_fragment(
-                {number, static_cast<std::uint16_t>(at), static_cast<std::uint16_t>(bytes.size()),
-                 ByteView(bytes).subspan(at, size)},
-                encoded);
+            const ByteView part = ByteView(bytes).subspan(at, size);
+            wire::encode_fragment_header({number, static_cast<std::uint16_t>(at),
+                                          static_cast<std::uint16_t>(bytes.size()), part},
+                                         encoded);
+            encoded.insert(encoded.end(), part.begin(), part.end());
             if (program_.below(16) == 1) encoded[program_.below(6)] ^= program_.byte();
             const auto fragment = wire::decode_fragment(encoded);
             const ByteView whole =

@@ -53,9 +53,9 @@ bool BundleSender::fill(OutgoingBundle& bundle, wire::PlaintextWriter& writer) {
         const ByteView rest = ByteView(bundle.bytes).subspan(bundle.sent);
         const ByteView part =
             rest.first(std::min(rest.size(), writer.frame_room() - wire::Fragment::kHeaderSize));
-        wire::encode_fragment({bundle.number, static_cast<std::uint16_t>(bundle.sent), size, part},
-                              fragment_);
-        writer.add_extra(wire::Extra::fragment, fragment_);
+        wire::encode_fragment_header(
+            {bundle.number, static_cast<std::uint16_t>(bundle.sent), size, part}, fragment_header_);
+        writer.add_extra(wire::Extra::fragment, fragment_header_, part);
         bundle.sent += part.size();
     }
     return bundle.sent == size;

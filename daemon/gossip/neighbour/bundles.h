@@ -43,7 +43,7 @@ private:
 
     std::vector<OutgoingBundle> slots_;
     wire::Bundle content_;  // scratch, as is:
-    Bytes fragment_;
+    Bytes fragment_header_;
 };
 
 // Holds at most wire::kBundleSizeMax bytes in each slot.

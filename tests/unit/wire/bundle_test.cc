@@ -75,7 +75,8 @@ TEST_CASE("a bundle that is cut, too long or over a limit is refused", "[bundle]
 TEST_CASE("a fragment has the documented layout, and stays within its bundle", "[bundle]") {
     Bytes bytes;
     const auto is_read = [&](const Fragment& fragment) {
-        encode_fragment(fragment, bytes);
+        encode_fragment_header(fragment, bytes);
+        bytes.insert(bytes.end(), fragment.bytes.begin(), fragment.bytes.end());
         return decode_fragment(bytes).has_value();
     };
     CHECK(is_read({9, 0x100, 0x102, bytes_of("ab")}));
