@@ -31,7 +31,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
     if (note_arrival && !batch.is_history && batch.header.publisher != core_.self_id)
         note_arrival(batch.topic, batch.byte_count, now);
     if (letter && !is_for_us(*letter)) return deliveries_.note_skipped();
-    Delivery first = delivery_of(batch);
+    Delivery first = delivery_of(batch, content_);
     if (letter) first.letter = &core_.outbox.hold(*letter);
     if (letter && letter->kind == Letter::Kind::question && !judge_question(batch, first, now))
         return deliveries_.note_skipped();
@@ -48,7 +48,7 @@ void Deliverer::deliver(StoredBatch& batch, Stream& stream, Instant now) {
 
 void Deliverer::deliver_held(const StoredBatch& batch, bool may_repeat, Instant now) {
     INSIST(content_.read(batch, core_.outbox.lend()));  // or it would not have been held
-    Delivery first = delivery_of(batch);
+    Delivery first = delivery_of(batch, content_);
     first.letter = &core_.outbox.hold(*content_.letter);
     first.may_repeat = may_repeat;
     if (first.letter->kind == Letter::Kind::question)
@@ -151,7 +151,7 @@ std::optional<MessageId> Deliverer::deliver_answer(const StoredBatch& batch) {
     if (content_.letter->is_about_routes() && is_for_us(*content_.letter))
         take_route_letter(batch.header.publisher, content_.payloads.front());
     if (content_.letter->asker != core_.self_id) return content_.letter->question;
-    Delivery delivery = delivery_of(batch);
+    Delivery delivery = delivery_of(batch, content_);
     delivery.letter = &core_.outbox.hold(*content_.letter);
     delivery.payload = content_.payloads.front();
     put_out(delivery);
@@ -229,12 +229,13 @@ void Deliverer::load(const DeliveryLog::Entry& entry, std::uint32_t from,
     }
     const StoredBatch& batch = *deliveries_.batch_of(entry);
     if (!batch.is_mixed() && !wants_topic(batch.topic)) return;
-    INSIST(content_.read(batch, replayed_body_));  // or it would not have been delivered
-    const Delivery first = delivery_of(batch);
-    for (const Section& section : content_.sections)
+    if (std::exchange(replayed_uid_, batch.uid) != batch.uid)
+        INSIST(replayed_content_.read(batch, replayed_body_));  // or it had not been delivered
+    const Delivery first = delivery_of(batch, replayed_content_);
+    for (const Section& section : replayed_content_.sections)
         if (section.end > from && wants_topic(section.topic) &&
             !keeping_.refusal(first.publisher, section.topic))
-            for_each_message(content_, first, section, take);
+            for_each_message(replayed_content_, first, section, take);
 }
 
 // False: it was sealed for an identity that this host no longer has.
@@ -258,20 +259,22 @@ ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::si
     const auto yields = [&](const DeliveryLog::Entry& entry, const ReplayBatch& batch,
                             std::uint32_t from) {
         replayed_.clear();
+        replayed_whole_under_.reset();
         if (!filter.has_finished || !filter.has_finished(batch)) {
             load(entry, from, filter);
             // Reading a mixed batch counts against `looks`, of which one stays for the batch.
             if ((batch.header.flags & wire::kFlagMixed) != 0)
-                looks -= std::min(looks - 1, content_.sections.size());
+                looks -= std::min(looks - 1, replayed_content_.sections.size());
         }
         if (replayed_.empty() && filter.note_skipped) filter.note_skipped(batch);
         return replayed_.empty() ? nullptr : &replayed_.front();
     };
     ReplayStep step = deliveries_.step(cursor, filter, looks, std::cref(yields));
-    for (Delivery& delivery : replayed_) delivery.may_repeat |= step.may_repeat;
+    if (step.batch && step.may_repeat)
+        for (Delivery& delivery : replayed_) delivery.may_repeat = true;
     if (step.place.seq != 0)
         step.place.follows =
-            decode_follows(content_.follows, wire::run_of(replayed_.front().epoch));
+            decode_follows(replayed_content_.follows, wire::run_of(replayed_.front().epoch));
     if (step.batch && open_replayed())
         step.messages = replayed_;
     else if (step.batch)
@@ -282,9 +285,13 @@ ReplayStep Deliverer::replay(Cursor& cursor, const ReplayFilter& filter, std::si
 std::optional<std::span<const Delivery>> Deliverer::replay_batch(const Position& position) {
     const DeliveryLog::Entry* const entry = deliveries_.entry_at(position);
     if (entry == nullptr) return std::nullopt;
+    const std::uint64_t decided = keeping_.decisions().digest();
+    if (replayed_uid_ == entry->uid && replayed_whole_under_ == decided) return replayed_;
     replayed_.clear();
+    replayed_whole_under_.reset();
     load(*entry, 0, {});
     if (!open_replayed()) return std::nullopt;
+    if (!entry->is_kept) replayed_whole_under_ = decided;
     return replayed_;
 }
 
@@ -377,17 +384,17 @@ bool Deliverer::is_for_us(const Letter& letter) const {
 }
 
 // Its first message, without the payload.
-Delivery Deliverer::delivery_of(const StoredBatch& batch) const {
+Delivery Deliverer::delivery_of(const StoredBatch& batch, const BatchContent& content) const {
     Delivery delivery;
     delivery.id.uid = batch.uid;
     delivery.publisher = batch.header.publisher;
     delivery.epoch = batch.header.epoch;
     delivery.seq = batch.header.seq;
-    delivery.topic = content_.sections.front().topic;
+    delivery.topic = content.sections.front().topic;
     delivery.created = {batch.header.created_ms};
     delivery.lifetime_ms = batch.header.lifetime_ms;
     delivery.has_default_lifetime = batch.has_default_lifetime();
-    delivery.letter = content_.letter ? &*content_.letter : nullptr;
+    delivery.letter = content.letter ? &*content.letter : nullptr;
     delivery.hops = batch.hops;
     delivery.spared_at = batch.spared_at;
     delivery.may_repeat = batch.header.created_ms <= repeats_until_ms_;

@@ -102,7 +102,7 @@ private:
     // Returns false if it is sealed, and does not open.
     bool address_to_self(OpenedBatch& batch) const;
     bool open_replayed();
-    Delivery delivery_of(const StoredBatch& batch) const;
+    Delivery delivery_of(const StoredBatch& batch, const BatchContent& content) const;
     Delivery delivery_of(const KeptMessage& message) const;
     bool is_for_us(const Letter& letter) const;
     // False: it has come before, on a direct link, or it is held.
@@ -133,9 +133,14 @@ private:
     std::uint64_t restarted_ms_ = UINT64_MAX;
 
     // Scratch.
-    BatchContent content_;  // of the batch that was read last
+    BatchContent content_;  // of the batch that was delivered last
     std::vector<Delivery> replayed_;
+    // A slow reader or worker returns to one batch for each of its messages, so the last is kept.
+    crypto::Uid replayed_uid_;
+    BatchContent replayed_content_;
     Bytes replayed_body_;
+    // Set while replayed_ has all of that batch: the digest of the decisions that have allowed it.
+    std::optional<std::uint64_t> replayed_whole_under_;
     Unsealer replay_unsealer_;
     Letter replayed_letter_;
 };

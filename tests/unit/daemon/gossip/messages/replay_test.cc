@@ -137,6 +137,30 @@ TEST_CASE("a replayed message is what was delivered, word for word", "[replay]")
     }
 }
 
+TEST_CASE("a batch that is asked for again is whole, whatever was read between", "[replay]") {
+    Scene scene;
+    const Batch first = scene.five.messages(1, {"a", "b"});
+    scene.bring(first, after(0s));
+    Cursor place = scene.begin(since(1s), after(0s));
+    std::size_t looks = 10;
+    const Position position = scene.deliverer.replay(place, kAll, looks).batch;
+    const auto again = [&] {
+        Texts texts;
+        const auto messages = scene.deliverer.replay_batch(position).value();
+        for (const Delivery& one : messages) texts.emplace_back(text_of(one.payload));
+        return texts;
+    };
+    CHECK(again() == Texts{"a", "b"});
+    scene.bring(scene.six, 1, "c", after(0s));
+    CHECK(again() == Texts{"a", "b"});
+    CHECK(scene.read(place) == Texts{"c"});
+    CHECK(again() == Texts{"a", "b"});
+    CHECK(scene.read_from(behind(first.uid, 0), after(0s)) == Texts{"b", "c"});
+    Cursor rest = scene.begin(behind(first.uid, 0), after(0s));
+    CHECK(scene.deliverer.replay(rest, kAll, looks).messages.size() == 1);
+    CHECK(again() == Texts{"a", "b"});
+}
+
 TEST_CASE("what has expired is missed by nobody who comes later, and known by name", "[replay]") {
     Scene scene;
     const Batch old = scene.five.message(1, "old", {.lifetime_ms = 10'000});
