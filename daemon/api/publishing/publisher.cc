@@ -23,6 +23,11 @@ constexpr std::size_t kReplySize = 128;
 // What a message takes beside its payload, until it is accepted or stored.
 constexpr std::size_t kMessageOverhead = 256;
 
+// So many short messages of one request share a place of Output::kPendingMax, or they could not
+// fill a wide batch.
+constexpr std::size_t kShortMessagesPerPlace = 4;
+constexpr std::size_t kShortPayloadMax = 256;
+
 // A connection with fewer open questions gets memory for another as one that keeps up.
 constexpr std::size_t kFewOpenQuestions = 64;
 
@@ -263,7 +268,7 @@ bool Publisher::has_memory_for_payload() const {
 // Plain messages need no decision each, so those that have been read go to the engine together.
 gossip::FurtherPayloads Publisher::further_payloads() const {
     const ApiPublish& publish = *publish_;
-    const std::size_t room = std::min(publish.unread, output_.pending_room());
+    const std::size_t room = std::min(publish.unread, output_.pending_room() * publish.per_place);
     if (room < 2 || publish.letter || publish.job.is_job || !publish.headers.empty() ||
         is_audited(publish.topic))
         return {};
@@ -295,6 +300,9 @@ bool Publisher::publish_payload() {
     }
 
     gossip::PublishTicket ticket = 0;
+    if (publish.places == 0)
+        publish.per_place =
+            reader_.payload().size() <= kShortPayloadMax ? kShortMessagesPerPlace : 1;
     gossip::FurtherPayloads further = further_payloads();
     const gossip::PublishOptions options{
         publish.lifetime,
@@ -330,7 +338,8 @@ bool Publisher::publish_payload() {
         publish.unaccepted += count;
         publish.unaccepted_cost += cost;
         unaccepted_charge_.set(unaccepted_charge_.size() + cost);
-        output_.begin_pending(count);
+        publish.places += publish.places_for(count);
+        output_.begin_pending(publish.places_for(count));
         shared_.await(ticket, *this, publish_, reader_.payload_index());
         reader_.skip_later(further.taken, further.taken_bytes);
         return true;
@@ -434,7 +443,8 @@ void Publisher::accept(const std::shared_ptr<ApiPublish>& publish, std::size_t i
         await_disks(publish, accepted.id);
     if (const auto charge = job.is_job ? unstored_charge_.lock() : nullptr)
         charge->set(charge->size() + cost);
-    output_.end_pending(accepted.count);
+    publish->places -= publish->places_for(accepted.count);
+    output_.end_pending(publish->places_for(accepted.count));
     answer_if_complete(*publish);
 }
 
@@ -446,7 +456,7 @@ void Publisher::refuse_unaccepted(ApiPublish& publish, const ApiError& error) {
     publish.refusal = error;
     publish.refused += count;
     unaccepted_charge_.set(unaccepted_charge_.size() - std::exchange(publish.unaccepted_cost, 0));
-    output_.end_pending(count);
+    output_.end_pending(std::exchange(publish.places, 0));
     answer_if_complete(publish);
 }
 

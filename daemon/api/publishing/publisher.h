@@ -74,10 +74,14 @@ struct ApiPublish {
     std::size_t unread = 0;           // payloads that have not come yet
     std::size_t unaccepted = 0;       // messages whose event has not come yet
     std::size_t unaccepted_cost = 0;  // the memory that is charged for them
+    std::size_t places = 0;           // what they take of Output::kPendingMax
+    std::size_t per_place = 1;        // messages, of those that go to the engine together
     std::size_t refused = 0;
     ApiError error;  // why the first one was refused
     Instant began{};
     std::string slowed;  // by which host, if that is why
+
+    std::size_t places_for(std::size_t count) const { return (count + per_place - 1) / per_place; }
 };
 
 // Publishing over one connection, from the request to its one reply: messages, questions, answers.

@@ -46,7 +46,7 @@ namespace hearsay::gossip {
 // The caller answers "busy" beyond.
 class PublishQueue {
 public:
-    static constexpr std::size_t kMessagesMax = 16'384;
+    static constexpr std::size_t kMessagesMax = 65'536;
     static constexpr std::size_t kBytesMax = 16 << 20;
     // A program that is not held seldom has more than a full batch and the next one waiting.
     static constexpr std::size_t kReserveBatchesMax = 3;
@@ -183,7 +183,7 @@ private:
     static constexpr std::uint64_t kAllButDaemon = ~std::uint64_t{1};
     std::uint64_t ordered_ = kAllButDaemon;  // the programs that keep their order across topics
     std::uint64_t pinned_ = 0;               // and those that do so in any case
-    double short_batches_max_ = kMessagesMax;
+    double short_batches_max_ = 16'384;  // until set_store_size()
     TokenBucket short_batches_{kShortBatchRate, short_batches_max_};
     TokenBucket separations_{kSeparationRate, kSeparationsMax};
     std::uint64_t orders_given_up_ = 0;

@@ -147,6 +147,24 @@ TEST_CASE("at most 1,024 messages of a connection wait to be accepted") {
     CHECK(f.target.published.size() == Output::kPendingMax + 1);
 }
 
+TEST_CASE("4,096 short messages wait to be accepted if they come many to a request") {
+    const auto [size, requests] = GENERATE(table<std::size_t, std::size_t>({{256, 16}, {257, 4}}));
+    Fixture f;
+    f.target.takes_further = true;
+    const Json request{{"op", "publish"}, {"topic", "t"}, {"sizes", std::vector(256, size)}};
+    while (f.conversation.wants_input()) {
+        REQUIRE(f.target.published.size() < requests);
+        f.send(request.dump() + "\n" + std::string(256 * size, 'x'));
+    }
+    CHECK(f.target.published.size() == requests);
+    for (gossip::PublishTicket ticket = 1; ticket <= requests; ++ticket) {
+        gossip::Event accepted = FakeTarget::accepted(ticket);
+        accepted.count = 256;
+        f.hub.handle_event(accepted);
+    }
+    CHECK_FALSE(f.conversation.output().has_pending());
+}
+
 TEST_CASE("who may not publish is told which key says so, and the payload is skipped") {
     Fixture f;
     f.target.configuration.api.publishers = {"bob"};

@@ -251,6 +251,7 @@ public:
     std::optional<Refusal> refusal;               // of every publish
     std::size_t room = 1'000'000;                 // messages until busy
 
+    bool takes_further = false;  // without listing them; they must all have come
     std::optional<Refusal> publish(std::string_view topic, ByteView payload,
                                    const gossip::PublishOptions& options,
                                    gossip::PublishTicket& ticket) override {
@@ -264,6 +265,11 @@ public:
                              ticket,
                              options.letter,
                              {options.recipients.begin(), options.recipients.end()}});
+        if (takes_further && options.further != nullptr)
+            for (const std::uint64_t size : options.further->sizes) {
+                ++options.further->taken;
+                options.further->taken_bytes += size;
+            }
         return std::nullopt;
     }
     // The event that follows a publish.
