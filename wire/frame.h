@@ -7,6 +7,7 @@
 
 #include "base/endpoint.h"
 #include "crypto/ids.h"
+#include "wire/limits.h"
 
 // The decoded frames: what neighbours say to each other inside SEALED packets. Plain values and
 // views; a view lives as long as the buffer (and the FrameArena) it was decoded from. Codecs
@@ -40,6 +41,9 @@ inline constexpr std::uint16_t kFlagCopy = 4;
 // Likewise: no program has asked for its lifetime, so that is no deadline for a reader whose host
 // already has the batch. Hosts of 0.6.0 relay this flag, and never set it.
 inline constexpr std::uint16_t kFlagDefaultLifetime = 8;
+// Likewise: it is flooded whole with up to kWideChunksMax chunks. Hosts of 0.6.0 ignore this flag,
+// and fetch such a batch as they do a large message (docs/decisions/broadcast.md#wide-batches).
+inline constexpr std::uint16_t kFlagWide = 1;
 // Likewise, the flags from this bit up say which batch of the publisher's other stream it follows:
 // messages and letters are numbered apart (docs/internals/PROTOCOL.md, "Order").
 inline constexpr unsigned kFollowsShift = 4;
@@ -82,6 +86,11 @@ struct BatchHeader {
     std::uint16_t chunk_count = 1;
     std::uint32_t body_size = 0;
     std::string_view topic;         // 1 to 255 bytes of UTF-8 for messages, empty for records
+
+    // Whether only its first chunk is flooded, if it is a message or letter.
+    bool is_large() const {
+        return chunk_count > ((flags & kFlagWide) != 0 ? kWideChunksMax : kFloodedChunksMax);
+    }
 };
 
 // One provable piece of a batch. With a header it stands alone; without one (`has_header`

@@ -62,6 +62,8 @@ inline constexpr std::uint32_t kLifetimeMsMax = 3'600'000;
 
 // Of a batch of more chunks than this only chunk 0 is flooded; the rest goes to those who ask.
 inline constexpr std::size_t kFloodedChunksMax = 64;
+// The same limit for a batch with kFlagWide.
+inline constexpr std::size_t kWideChunksMax = 512;
 
 // The rest is asked for in rows of so many chunks, from chunk 1 on. The first of a row has its
 // whole path. What follows has no more of it than those before it in the row have not told: the

@@ -16,7 +16,7 @@ from durable_queues import durable_queues, mixed_holders, queue_upgrade
 from equals import taken_for_equals
 from exit_codes import exit_codes
 from file_store import file_store
-from floods import floods_in_both_codecs
+from floods import floods_in_both_codecs, wide_batches
 from headers import headers
 from kept_messages import kept_messages
 from later_kinds import later_kinds, questions
@@ -150,9 +150,9 @@ def programs(old: Build, new: Build) -> str:
 
 
 SCENARIOS = [
-    one_network, taken_for_equals, floods_in_both_codecs, later_kinds, questions, many_topics, headers, copies,
-    selection, sealed, sealed_streams, kept_messages, routed_topics, leaf_host, leaf_of_release, automatic_leaf,
-    catching_up, changing_the_secret, secret_over_the_network, roles_and_rules,
+    one_network, taken_for_equals, floods_in_both_codecs, wide_batches, later_kinds, questions, many_topics, headers,
+    copies, selection, sealed, sealed_streams, kept_messages, routed_topics, leaf_host, leaf_of_release,
+    automatic_leaf, catching_up, changing_the_secret, secret_over_the_network, roles_and_rules,
     one_reply, crashed_responder, clients_and_drain, queue_groups,
     durable_queues, mixed_holders, queue_limits, parked_jobs, recalls, twins_in_mixed_network, times_of_outages,
     counts_of_repeats,

@@ -32,6 +32,7 @@ inline constexpr std::uint64_t kFeatureSharedKeys = 1 << 13;  // Letter::shared_
 inline constexpr std::uint64_t kFeaturesAlways = 0b1'1100'0101'1111;
 // Such a host acknowledges routed batches and then refuses them, so it is no holder.
 inline constexpr std::uint64_t kFeatureHasSkewedClock = 1 << 14;
+inline constexpr std::uint64_t kFeatureWideBatches = 1 << 15;  // wire::kFlagWide
 // A record is one chunk: wire::chunk_bytes_max(0, 1).
 inline constexpr std::size_t kRecordSizeMax = 900;
 

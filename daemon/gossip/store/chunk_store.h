@@ -186,7 +186,7 @@ struct StoredBatch {
     bool is_judged_by_body() const { return wire::is_addressed(header.kind) || is_mixed(); }
     bool is_lone() const { return is_message() && chunks.size() == 1; }
     // Its first chunk is flooded, the others are asked for: Fetch.
-    bool is_large() const { return is_message() && chunks.size() > wire::kFloodedChunksMax; }
+    bool is_large() const { return is_message() && header.is_large(); }
     ChunkRef ref(std::uint16_t index) const {
         const std::uint8_t flow = is_message() && !is_urgent ? flow_of(header.publisher) : 0;
         return {slot, generation, index, is_large() && index > 0, flow, topic_hash};

@@ -36,6 +36,7 @@ struct Draft {
     std::uint64_t job_group = 0;       // PublishOptions::job_group
     std::uint64_t run_seq = 0;         // PartType::run_seq; with one, it is mixed
     bool has_default_lifetime = false;  // wire::kFlagDefaultLifetime
+    bool is_wide = false;               // wire::kFlagWide
 
     bool is_mixed() const { return !more_topics.empty() || !follows.empty() || run_seq != 0; }
 

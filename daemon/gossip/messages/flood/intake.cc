@@ -630,7 +630,7 @@ crypto::NodeId Intake::charged_for(const crypto::NodeId& publisher) const {
 
 // A header may claim 4,096 chunks, each with its place in the store, and none may ever come.
 Intake::Gate Intake::check_room_for_large(const wire::BatchHeader& header, Instant now) {
-    if (header.chunk_count <= wire::kFloodedChunksMax) return Gate::pass;
+    if (!header.is_large()) return Gate::pass;
     StoredBatch* stalled = nullptr;
     const bool has_room = parts_.fetch.has_room(charged_for(header.publisher), now, stalled);
     if (stalled != nullptr) {
@@ -733,6 +733,7 @@ MessageId Intake::publish(const Draft& draft, Now now) {
     header.publisher = core_.self_id;
     header.kind = letter.empty() ? wire::Kind::message : wire::Kind::letter;
     if (draft.is_mixed()) header.flags = wire::kFlagMixed;
+    if (draft.is_wide) header.flags |= wire::kFlagWide;
     if (draft.has_default_lifetime) header.flags |= wire::kFlagDefaultLifetime;
     header.created_ms = draft.created.wall.ms;
     header.lifetime_ms = draft.lifetime_ms;

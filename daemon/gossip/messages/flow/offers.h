@@ -28,7 +28,7 @@ public:
         : core_(core), store_(store), links_(links) {}
 
     static bool is_staged(const wire::BatchHeader& header) {
-        return header.chunk_count > kChunksMin;
+        return header.is_large() && header.chunk_count > kChunksMin;
     }
     // Whether others could bring it to that neighbour as well.
     bool may_wait(const Link& link, Instant now) const;

@@ -52,7 +52,7 @@ bool Tree::has_single_parents(const crypto::NodeId& publisher, Instant now) cons
 }
 
 void Tree::note_volume(Branch& branch, const wire::BatchHeader& header, Instant now) {
-    if (header.chunk_count > wire::kFloodedChunksMax) return;  // it is fetched, and comes once
+    if (header.is_large()) return;  // it is fetched, and comes once
     if (now - branch.bytes_since >= std::chrono::seconds(1)) {
         branch.bytes_since = now;
         branch.bytes = 0;

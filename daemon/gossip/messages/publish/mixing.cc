@@ -12,20 +12,20 @@ bool Mixing::is_on(Instant now) {
     return true;
 }
 
-bool Mixing::may_join_sealed(Instant now) {
+bool Mixing::is_common(std::uint64_t feature, Instant now) {
     look_at_members(now);
-    return all_read_shared_keys_;
+    return (common_features_ & feature) != 0;
 }
 
 void Mixing::look_at_members(Instant now) {
     if (now - looked_at_ < kLookPause) return;
     looked_at_ = now;
     has_leaf_ = false;
-    all_read_shared_keys_ = true;
+    common_features_ = membership_.own().says().features;
     for (const auto& [id, member] : membership_.all()) {
         if (member.spoken == nullptr || member.is_gone()) continue;
         has_leaf_ |= member.has_flag(wire::kFlagLeaf);
-        all_read_shared_keys_ &= member.has_feature(kFeatureSharedKeys);
+        common_features_ &= member.presence().features;
     }
 }
 

@@ -39,9 +39,8 @@ public:
     bool is_worthwhile(std::size_t batches) const {
         return !has_leaf_ || batches >= kBesideLeavesMin;
     }
-    // Whether sealed messages with one key may share a batch. A host of 0.6.0 relays such a batch,
-    // but counts it as malformed and, as a hub, sends it to all its leaves. So none may be alive.
-    bool may_join_sealed(Instant now);
+    // Whether every member that is not gone has this bit of Presence::features.
+    bool is_common(std::uint64_t feature, Instant now);
     // Drafts of the same group, lifetime and letter may be mixed. nullopt: this one stays alone.
     std::optional<std::uint64_t> group_of(const Draft& draft);
 
@@ -64,7 +63,7 @@ private:
     Keeping& keeping_;
     bool has_begun_ = false;
     bool has_leaf_ = false;
-    bool all_read_shared_keys_ = false;
+    std::uint64_t common_features_ = 0;
     Instant looked_at_{};
     std::deque<Pattern> patterns_;  // oldest first
     std::unordered_map<std::string, std::uint64_t> matched_;  // hash_of_patterns(), by topic

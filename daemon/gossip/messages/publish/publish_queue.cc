@@ -7,13 +7,14 @@
 
 namespace hearsay::gossip {
 
-std::size_t PublishQueue::room_for(std::string_view topic) {
-    return kChunksMax * wire::chunk_bytes_max(topic.size(), kChunksMax);
+std::size_t PublishQueue::room_for(std::string_view topic, std::size_t chunks) {
+    return chunks * wire::chunk_bytes_max(topic.size(), chunks);
 }
 
 bool PublishQueue::Waiting::take_room(std::size_t payload_size) {
     const std::size_t size = wire::kMessageOverhead + payload_size;
-    if (size > room) return false;
+    // A letter counts as a message of its batch.
+    if (size > room || batch.sizes.size() + 1 >= kMessagesPerBatchMax) return false;
     room -= size;
     return true;
 }
@@ -28,12 +29,13 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
     if (const auto found = open_.find(key); found != open_.end()) {
         Waiting& waiting = *found->second;
         const Draft& batch = waiting.batch;
+        const std::size_t size = payload_size + batch.cost_of(headers);
         if (((ordered_ | pinned_) >> program & 1) != 0 && waiting.number < last_of_[program])
             close(waiting);  // the message would overtake the one before it
         else if (batch.topic == topic && batch.lifetime_ms == lifetime_ms &&
                  batch.has_default_lifetime == has_default_lifetime && batch.letter == letter &&
                  batch.size() < batch_size_ &&
-                 waiting.take_room(payload_size + batch.cost_of(headers)))
+                 (waiting.take_room(size) || widen(waiting, size, now.monotonic)))
             return waiting;
         else
             make_due(waiting);  // full; nothing may come between it and the next
@@ -53,6 +55,16 @@ PublishQueue::Waiting& PublishQueue::batch_for(std::string_view topic, std::size
     if (added_bytes_ > 0)
         fresh.room -= std::min(fresh.room, added_bytes_ + wire::kMessageOverhead + topic.size());
     return fresh;
+}
+
+// Returns whether the full batch has become wide, and has taken room for the payload.
+bool PublishQueue::widen(Waiting& waiting, std::size_t payload_size, Instant now) {
+    Draft& batch = waiting.batch;
+    const std::size_t room = room_for(batch.topic);
+    if (batch.is_wide || payload_size >= room || !may_widen || !may_widen(batch, now)) return false;
+    batch.is_wide = true;
+    waiting.room += room_for(batch.topic, wire::kWideChunksMax) - room;
+    return waiting.take_room(payload_size);
 }
 
 void PublishQueue::close(Waiting& waiting) {
@@ -111,6 +123,8 @@ void PublishQueue::add_further(Waiting& waiting, FurtherPayloads& further) {
 
 Instant PublishQueue::due_at(const Waiting& waiting, Duration delay) const {
     if (is_due(waiting)) return {};
+    if (waiting.batch.is_wide)
+        return std::min(waiting.seen_at + kLinger, waiting.batch.created.monotonic + delay);
     return std::min(credit_at(delay), early_.allowed_at(message_count_));
 }
 
@@ -137,9 +151,13 @@ void PublishQueue::end_wait(Duration delay, Instant now) {
 }
 
 std::optional<Draft> PublishQueue::take(Duration delay, Instant now, const GroupOf& group_of) {
-    if (waiting_.empty() || due_at(waiting_.front(), delay) > now) return std::nullopt;
+    if (waiting_.empty()) return std::nullopt;
+    Waiting& first = waiting_.front();
+    const std::size_t count = first.batch.sizes.size();
+    if (first.batch.is_wide && std::exchange(first.seen_count, count) != count) first.seen_at = now;
+    if (due_at(first, delay) > now) return std::nullopt;
     // The delay is over for all that wait, however many batches they are.
-    if (!is_due(waiting_.front())) {
+    if (!is_due(first) && !first.batch.is_wide) {
         end_wait(delay, now);
         due_to_ = last_number_;
         while (!open_.empty()) close(*open_.begin()->second);

@@ -28,6 +28,9 @@ namespace hearsay::gossip {
 // messages costs every host one signature check for each `delay` (as Nagle did for TCP, RFC 896).
 // EarlyRelease ends the wait when all who publish are waiting for their replies.
 //
+// A full batch of a fast stream becomes wide instead, and takes up to wire::kWideChunksMax chunks.
+// It leaves once no message has joined it for kLinger, and at the latest after `delay`.
+//
 // Where processors are short, batches leave late; then the delay stretches, up to kStretchMax
 // times, and more messages share what each batch costs every node. With 16 nodes on two cores and
 // four of them publishing 30,000 messages a second together that halved what half of the messages
@@ -58,6 +61,8 @@ public:
     static constexpr std::size_t kLookedMax = 1024;
     // A batch that has waited longer is dated when it leaves, or it might leave expired.
     static constexpr Duration kDatedAgainAfter = std::chrono::milliseconds(250);
+    // Lets the loop look at a program's socket again, of which it reads 64 KiB in a turn.
+    static constexpr Duration kLinger = std::chrono::microseconds(100);
     // At about 100 us for a check, a burst of lone messages costs each host 10 ms.
     static constexpr double kBurst = 100;
     static constexpr double kStretchMax = 4;
@@ -76,8 +81,11 @@ public:
     // Those with the same answer may be mixed; nullopt: it stays alone.
     using GroupOf = std::function<std::optional<std::uint64_t>(const Draft&)>;
 
-    // Bytes of the body of a batch that is flooded whole.
-    static std::size_t room_for(std::string_view topic);
+    // Is asked when a batch is full. Unset: no batch becomes wide.
+    std::function<bool(const Draft&, Instant)> may_widen;
+
+    // Bytes of the body of a batch of so many chunks.
+    static std::size_t room_for(std::string_view topic, std::size_t chunks = kChunksMax);
 
     bool has_room(std::size_t payload_size) const {
         return message_count_ < kMessagesMax && byte_count_ + payload_size <= kBytesMax;
@@ -135,7 +143,7 @@ public:
 private:
     struct Waiting {
         Draft batch;
-        std::size_t room;          // bytes of its body that still fit kChunksMax chunks
+        std::size_t room;          // bytes that its body can still take
         std::uint64_t key;         // a hash of topic, lifetime and letter
         std::uint64_t number = 0;  // in the order they were begun
         bool is_open = true;       // later messages may join it
@@ -143,6 +151,9 @@ private:
         bool is_large = false;
         bool is_alone = false;
         std::uint64_t programs = 0;  // a bit for each that has a message in it
+        // Of a wide one: how many messages it had when take() last saw it grow, and when that was.
+        std::size_t seen_count = 0;
+        Instant seen_at{};
 
         bool is_small() const { return !is_alone && batch.size() <= kMixedMax; }
         // False when a payload of so many bytes no longer fits: nothing has changed then.
@@ -152,6 +163,7 @@ private:
     Waiting& batch_for(std::string_view topic, std::size_t payload_size, ByteView headers,
                        std::uint32_t lifetime_ms, bool has_default_lifetime, Bytes letter,
                        std::uint8_t program, Now now);
+    bool widen(Waiting& waiting, std::size_t payload_size, Instant now);
     void add(Draft& batch, ByteView payload, ByteView headers, PublishTicket ticket);
     void add_further(Waiting& waiting, FurtherPayloads& further);
     using Place = std::list<Waiting>::iterator;
@@ -183,7 +195,7 @@ private:
     static constexpr std::uint64_t kAllButDaemon = ~std::uint64_t{1};
     std::uint64_t ordered_ = kAllButDaemon;  // the programs that keep their order across topics
     std::uint64_t pinned_ = 0;               // and those that do so in any case
-    double short_batches_max_ = 16'384;  // until set_store_size()
+    double short_batches_max_ = 16'384;      // until set_store_size()
     TokenBucket short_batches_{kShortBatchRate, short_batches_max_};
     TokenBucket separations_{kSeparationRate, kSeparationsMax};
     std::uint64_t orders_given_up_ = 0;

@@ -15,7 +15,10 @@ double faded(double bytes, Duration since) { return bytes * std::exp2(-seconds(s
 // nothing. A lone question could, but its asker usually sends the next one only when it has the
 // answer.
 bool leaves_alone(const Letter& letter, const PublishQueue& queue, Mixing& mixing, Instant now) {
-    if (letter.is_sealed && !(letter.has_shared_key() && mixing.may_join_sealed(now))) return true;
+    // A host of 0.6.0 relays a batch of sealed messages with one key, but counts it as malformed
+    // and, as a hub, sends it to all its leaves. So none may be alive.
+    if (letter.is_sealed && !(letter.has_shared_key() && mixing.is_common(kFeatureSharedKeys, now)))
+        return true;
     return letter.kind == Letter::Kind::answer || letter.is_about_routes() ||
            (letter.kind == Letter::Kind::question && queue.is_empty());
 }
@@ -37,6 +40,10 @@ PublishPace::Other& PublishPace::other_of(const crypto::NodeId& publisher, Insta
 
 bool PublishPace::is_quiet(const Other& other, Instant now) const {
     return kQuieter * other.bytes < faded(own_bytes_, now - published_at_);
+}
+
+bool PublishPace::is_streaming(Instant now) const {
+    return !rate_ && faded(own_bytes_, now - published_at_) >= kStreaming;
 }
 
 bool PublishPace::has_quiet(Instant since, Instant now) const {
@@ -131,6 +138,7 @@ PublishGate::PublishGate(Core& core, PublishPace& pace, Backpressure& backpressu
       fetch_(fetch),
       throttle_(throttle),
       mixing_(mixing) {
+    queue_.may_widen = std::bind_front(&PublishGate::may_widen, this);
     configure();
 }
 
@@ -140,6 +148,16 @@ void PublishGate::configure() {
     queue_.set_batch_size(rate == 0 ? UINT64_MAX : rate / 16);
     queue_.set_store_size(core_.config.limits.store);
     queue_.early_release().configure(core_.config);
+}
+
+// A slow link, however far away, keeps this host from streaming, but its notice comes before the
+// rate has faded. A quieter topic may have readers behind such a link without either sign. Queues
+// store and read a job with its whole batch.
+bool PublishGate::may_widen(const Draft& draft, Instant now) {
+    return pace_.is_streaming(now) && throttle_.slow_hosts(now).empty() &&
+           busy_.is_busy(draft.topic) && !draft.has_jobs &&
+           !(has_routed() && routes->has_route(draft)) &&
+           mixing_.is_common(kFeatureWideBatches, now);
 }
 
 void PublishGate::pay(Instant now) {
@@ -281,7 +299,8 @@ std::optional<Draft> PublishGate::take_in_turn(Instant now) {
 void PublishGate::note_turn(const Draft& batch, Instant now) {
     if (!queue_.holds_programs()) passes_ = 0;
     // Large messages leave room by themselves: Fetch.
-    pace_.note_published(batch.size(), now, batch.size() >= PublishQueue::room_for(batch.topic));
+    const bool is_large = !batch.is_wide && batch.size() >= PublishQueue::room_for(batch.topic);
+    pace_.note_published(batch.size(), now, is_large);
     // Batches that each have a route can be mixed to one that has none.
     if (!has_routed() || !routes->has_route(batch)) {
         throttle_.note_published(batch.size(), now);

@@ -58,6 +58,8 @@ public:
     static constexpr double kGrowth = 1.05;      // a step from then on
     // So long somebody speaks before we know that it will not say as much as we do.
     static constexpr Duration kKnownAfter = std::chrono::milliseconds(50);
+    // Bytes, lately. It takes a steady 2.9 MB a second, four times what a narrow link carries.
+    static constexpr double kStreaming = 4 << 20;
 
     // A batch of another publisher has come first from somebody.
     void note_heard(const crypto::NodeId& publisher, std::uint64_t created_ms, std::size_t bytes,
@@ -65,6 +67,8 @@ public:
     void note_published(std::size_t bytes, Instant now, bool is_large = false);
     // Whether somebody was heard since then who says little beside this node or a third.
     bool has_quiet(Instant since, Instant now) const;
+    // Whether this node publishes much, and makes way for nobody.
+    bool is_streaming(Instant now) const;
     // Before that the next batch waits.
     Instant next_at() const { return next_at_; }
     // Bytes a second; nullopt: as fast as there is room.
@@ -173,6 +177,7 @@ private:
         bool is_for_route = false;
     };
 
+    bool may_widen(const Draft& draft, Instant now);
     std::optional<Draft> take_in_turn(Instant now);
     void note_turn(const Draft& batch, Instant now);
     void pay(Instant now);

@@ -11,6 +11,9 @@ OwnPresence::OwnPresence(Core& core, const Members& members, Publications& publi
     presence_.software = core.self.software;
     presence_.tags = core.self.tags;
     presence_.features = kFeaturesAlways | kFeatureSharedKeys;
+    // A smaller store could evict a wide batch before its neighbours and readers have had it.
+    constexpr std::uint64_t kWideStoreMin = 16 << 20;
+    if (core.config.limits.store >= kWideStoreMin) presence_.features |= kFeatureWideBatches;
 }
 
 void OwnPresence::handle_timeout(Instant now) {
