@@ -68,7 +68,8 @@ std::optional<gossip::Refusal> Asker::send(Connection& connection, gossip::Lette
     letter.patience_ms = static_cast<std::uint32_t>(patience / 1ms);
     return connection.daemon().publish(
         kRequestTopic, bytes_of(payload_of(*number_, plan_.size)),
-        {host::letter_lifetime(patience), std::move(letter), kAskingConnection, {}, recipients}, ticket);
+        {host::letter_lifetime(patience), std::move(letter), kAskingConnection, {}, recipients},
+        ticket);
 }
 
 void Asker::begin(Connection& connection) {

@@ -44,6 +44,7 @@ public:
     void kill(Worker& worker);
     // The job takes a healthy worker that long.
     void publish(std::size_t host, Duration time, QueueHosts::Job job = {});
+    Duration time_of(std::size_t job) const { return times_.at(job); }
     std::size_t count_starts() const;
     std::size_t count_done() const;
 

@@ -81,7 +81,10 @@ public:
             (this->*kEpisodes.at((turn == 0 ? seed_ : random_.next()) % kEpisodes.size()))();
         }
         workers_.add({.host = any_host(), .limit = 256});
-        CHECK(network_.run_until([&] { return is_through(); }, is_limited_ ? 10min : 2min));
+        const Instant drain_began = network_.time();
+        CHECK(network_.run_until([&] { return is_through(); }, 10min));
+        if (!is_limited_)
+            CHECK((network_.time() - drain_began - longest_key_since(drain_began)) / 1s < 120);
         CHECK(workers_.count_done() > 0);
         std::map<std::string, std::size_t> starts_by_key;
         for (std::size_t number = 0; number < hosts_.jobs.size(); ++number) {
@@ -124,6 +127,18 @@ private:
                                          << " ms early at " << network_.elapsed() / 1ms << " ms");
         next_job_at_ = std::max(next_job_at_, network_.time()) +
                        Duration(24h) / static_cast<Duration::rep>(settings_.max_rate.per_day);
+    }
+    // The jobs of a key run one at a time, so no queue can drain sooner than this.
+    Duration longest_key_since(Instant since) const {
+        std::map<std::string, Duration> by_key;
+        Duration longest{};
+        for (std::size_t number = 0; number < hosts_.jobs.size(); ++number) {
+            const QueueHosts::Job& job = hosts_.jobs[number];
+            if (!job.job_key.empty() && !job.starts.empty() && job.starts.back() >= since)
+                longest = std::max(longest, by_key[job.job_key] += workers_.time_of(number));
+        }
+        if (is_verbose()) std::cout << "the longest key has taken " << longest / 1ms << " ms\n";
+        return longest;
     }
     bool is_through() {
         network_.run_for(500ms);
