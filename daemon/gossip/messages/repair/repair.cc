@@ -476,8 +476,9 @@ void Repair::send_want(Link& link, Asking& asking) {
     link.queue_control(want);
 }
 
+// Single chunks come first, since they complete a batch at which the budget ran out the last time.
+// Behind whole batches they would wait for all of a backlog, and readers would lose their order.
 void Repair::handle_want(Link& from, const wire::Want& want, Instant now) {
-    for (const wire::StreamRanges& stream : want.streams) answer_stream(from, stream, now);
     for (const wire::WantedChunks& wanted : want.chunks) {
         StoredBatch* batch = parts_.store.find(wanted.uid);
         if (batch == nullptr) continue;
@@ -485,6 +486,7 @@ void Repair::handle_want(Link& from, const wire::Want& want, Instant now) {
         for (std::size_t i = wanted.first; i <= wanted.last && i < batch->chunks.size(); ++i)
             if (!answer_chunk(from, *batch, i, now)) return;
     }
+    for (const wire::StreamRanges& stream : want.streams) answer_stream(from, stream, now);
     records_.answer(from, want.records, now);
 }
 

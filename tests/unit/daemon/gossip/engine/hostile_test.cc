@@ -190,6 +190,24 @@ TEST_CASE("who wants everything all the time is given its share, and others thei
     CHECK(scene.counted(Counter::chunks_repaired) >= repaired + 100);
 }
 
+TEST_CASE("the rest of a batch is given before a backlog that uses up the share", "[hostile]") {
+    Scene scene;
+    const Batch begun = scene.author.message(1, "first");
+    scene.receive_and_check(2, begun.chunk(), after(0s));
+    for (std::uint64_t seq = 2; seq <= 201; ++seq)
+        scene.receive_and_check(2, scene.author.message(seq, "later").chunk(), after(0s));
+    const NumberRange later{2, 201};
+    const std::vector<wire::StreamRanges> backlog(30,
+                                                  {scene.author.id(), kEpoch, 0, 0, {&later, 1}});
+    const wire::WantedChunks rest{begun.uid, 0, 0};
+    wire::Want want;
+    want.streams = backlog;
+    want.chunks = {&rest, 1};
+    scene.repair.handle_want(scene.link(2), want, after(1s).monotonic);
+    REQUIRE(scene.counted(Counter::refused_want_rate) > 0);
+    CHECK(scene.link(2).chunks_queued() == 201);
+}
+
 TEST_CASE("records and lists of them are given a neighbour at a rate", "[hostile]") {
     Scene scene;
     for (unsigned number = 10; number < 60; ++number) scene.add_member(number);
