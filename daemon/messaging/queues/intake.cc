@@ -244,10 +244,8 @@ void FloodedJobs::follow_topics(const api::QueueRecord& record, WallTime now) {
     const gossip::ReplayStart from{.since = age + node_.config().flood.clock_skew_max,
                                    .takes_late = true};
     std::vector<std::string> patterns;
-    for (const auto& topic : topics_) {
-        patterns.push_back(topic.first);
-        if (is_holder_) node_.look_back({&patterns.back(), 1}, from);
-    }
+    for (const auto& topic : topics_)
+        node_.look_back({&patterns.emplace_back(topic.first), 1}, from);
     watch_.rewind(reader_, std::move(patterns), node_.begin_replay(from));
 }
 

@@ -9,6 +9,7 @@ import unittest
 from support.api import Refused
 from support.harness import alive, key_of
 from support.jobs import JobsCase, count_on, done_by, fail, publish, queue_on
+from support.routes import await_route
 from support.waiting import eventually
 
 
@@ -129,6 +130,17 @@ class Keeping(JobsCase):
         eventually(lambda: all(queue_on(host)["only_here"] == 0 for host in (c, d)), "the recipients to hand over")
         self.assert_done([self.worker(c)], range(4))
         self.await_count([a, b], waiting=0, done=4)
+
+    def test_a_new_queue_reaches_back_to_routed_messages_that_are_addressed_to_no_holder(self):
+        a, b, c, d = self.network_of("a", "b", "c", "d", config='[flood]\nrouted = ["jobs/*"]\n')
+        self.enterContext(d.api()).call("subscribe", topics=["jobs/*"])
+        await_route(self.enterContext(a.api()), "jobs/a", to=["d"], lifetime=1)
+        time.sleep(1.5)  # those messages are no jobs
+        publish(a, [0])
+        publish(a, [1], to=["c"])
+        a.call("queue.create", queue="work", topics=["jobs/*"], holders=["a", "b"], since=60)
+        self.await_count([a, b], waiting=2)
+        self.assert_done([self.worker(c)], range(2))
 
     def test_holders_that_leave_the_network_one_after_another_are_replaced_at_once(self):
         hosts = self.queue_network("a", "b", "c")
