@@ -54,8 +54,8 @@ void Spread::relay(StoredBatch& batch, std::uint16_t first, std::size_t count, I
         if (first > 0 && batch.held_count >= Fetch::kPiece &&
             batch.held_count < Fetch::kPiece + count)
             offers_.note_flowing(batch, now);
-        for (auto index = std::max<std::uint16_t>(first, 1); index < first + count; ++index)
-            fetch_.pass_on(batch, index);
+        for (std::size_t index = std::max<std::size_t>(first, 1); index < first + count; ++index)
+            fetch_.pass_on(batch, static_cast<std::uint16_t>(index));
         if (first > 0) return;
         count = 1;
     }
