@@ -245,16 +245,20 @@ void PublisherOrder::hold(const StreamKey& key, Held held, Duration youth, Insta
     // Later batches that overtake each other say nothing of what the first one waits for.
     if (added->second.place.is_history || (fills_hole && next_stream_of(run) == key))
         run->second.advanced_at = now;
+    // A burst can fill the store before any patience ends, and the store spares only half of it.
+    const std::uint64_t bytes_max =
+        std::max<std::uint64_t>(held_bytes_, core_.config.limits.store / 3);
     if (StoredBatch* const stored = ordered_.batch_of(added->second.batch)) {
         StoreShares::hold_back(*stored, true);
         added->second.bytes = stored->byte_count;
         held_bytes_ += stored->byte_count;
     }
     wait_until(key, added->second, now + kPatience, now);
-    // A burst can fill the store before any patience ends, and the store spares only half of it.
-    const bool is_crowded = held_bytes_ > core_.config.limits.store / 3;
-    if (is_crowded || queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
+    if (queue.size() > kHeldMax || by_time_.size() > kHeldInAllMax)
         give_up_before(key, queue.begin()->first, now);
+    // A large batch takes the room of many small ones.
+    while (held_bytes_ > bytes_max && holds(key))
+        give_up_before(key, held_.at(run_of(key)).queues.at(key.epoch).begin()->first, now);
 }
 
 void PublisherOrder::wait_until(const StreamKey& key, Held& held, Instant until, Instant now) {
