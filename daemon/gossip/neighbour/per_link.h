@@ -30,9 +30,9 @@ public:
     explicit AnswerBudget(Core& core) : core_(core) {}
     void handle_link_up(std::size_t slot) { left_[slot].emplace(kRate, kRate / 10); }
     void handle_link_down(std::size_t slot) { left_[slot].reset(); }
-    bool take(const Link& to, Instant now) {
+    bool take(const Link& to, Instant now, std::size_t count = 1) {
         std::optional<TokenBucket>& left = left_[to.slot()];
-        if (left && left->take(1, now)) return true;
+        if (left && left->take(static_cast<double>(count), now)) return true;
         core_.count(Counter::refused_want_rate);
         return false;
     }

@@ -476,17 +476,17 @@ void Repair::send_want(Link& link, Asking& asking) {
     link.queue_control(want);
 }
 
-// Single chunks come first, since they complete a batch at which the budget ran out the last time.
-// Behind whole batches they would wait for all of a backlog, and readers would lose their order.
 void Repair::handle_want(Link& from, const wire::Want& want, Instant now) {
+    for (const wire::StreamRanges& stream : want.streams) answer_stream(from, stream, now);
     for (const wire::WantedChunks& wanted : want.chunks) {
         StoredBatch* batch = parts_.store.find(wanted.uid);
         if (batch == nullptr) continue;
         if (batch->is_large()) spread_.note_want(from, *batch, wanted);
-        for (std::size_t i = wanted.first; i <= wanted.last && i < batch->chunks.size(); ++i)
-            if (!answer_chunk(from, *batch, i, now)) return;
+        for (std::size_t i = wanted.first; i <= wanted.last && i < batch->chunks.size(); ++i) {
+            if (!answers_.take(from, now)) return;
+            answer_chunk(from, *batch, i, now);
+        }
     }
-    for (const wire::StreamRanges& stream : want.streams) answer_stream(from, stream, now);
     records_.answer(from, want.records, now);
 }
 
@@ -503,25 +503,24 @@ void Repair::answer_stream(Link& to, const wire::StreamRanges& wanted, Instant n
             }
             // Who lacks the header cannot know yet what else there is to ask for.
             const std::size_t count = batch.is_large() ? 1 : batch.chunks.size();
-            for (std::size_t i = 0; i < count; ++i)
-                if (!answer_chunk(to, batch, i, now)) return;
+            // The rest of a batch that was cut would be asked for behind all of a backlog.
+            if (!answers_.take(to, now, count)) return;
+            for (std::size_t i = 0; i < count; ++i) answer_chunk(to, batch, i, now);
         }
     }
 }
 
-bool Repair::answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Instant now) {
-    if (!answers_.take(to, now)) return false;
+void Repair::answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Instant now) {
     StoredChunk& chunk = batch.chunks[index];
     if (!chunk.is_held) {
         if (batch.is_large()) chunk.wanted_by |= to.mask();
-        return true;
+        return;
     }
-    if (to.has_just_sent(batch, static_cast<std::uint16_t>(index), now)) return true;
+    if (to.has_just_sent(batch, static_cast<std::uint16_t>(index), now)) return;
     to.note_wanted(batch, now);
     chunk.held_by &= ~to.mask();  // it would not ask for what it has
     to.queue_chunk(batch, static_cast<std::uint16_t>(index));
     core_.count(Counter::chunks_repaired);
-    return true;
 }
 
 // A neighbour that gets what is news by us alone gets it a link later than the others, so soon.

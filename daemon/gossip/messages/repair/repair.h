@@ -166,7 +166,7 @@ private:
     void settle_outstanding(Peer& peer, std::size_t slot, Instant now);
     std::optional<std::uint64_t> next_missing(const StreamKey& key, std::uint64_t from) const;
     void answer_stream(Link& to, const wire::StreamRanges& wanted, Instant now);
-    bool answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Instant now);
+    void answer_chunk(Link& to, StoredBatch& batch, std::size_t index, Instant now);
 
     Core& core_;
     MessageParts parts_;

@@ -190,22 +190,16 @@ TEST_CASE("who wants everything all the time is given its share, and others thei
     CHECK(scene.counted(Counter::chunks_repaired) >= repaired + 100);
 }
 
-TEST_CASE("the rest of a batch is given before a backlog that uses up the share", "[hostile]") {
+TEST_CASE("a share that runs out cuts no batch", "[hostile]") {
     Scene scene;
-    const Batch begun = scene.author.message(1, "first");
-    scene.receive_and_check(2, begun.chunk(), after(0s));
-    for (std::uint64_t seq = 2; seq <= 201; ++seq)
-        scene.receive_and_check(2, scene.author.message(seq, "later").chunk(), after(0s));
-    const NumberRange later{2, 201};
-    const std::vector<wire::StreamRanges> backlog(30,
-                                                  {scene.author.id(), kEpoch, 0, 0, {&later, 1}});
-    const wire::WantedChunks rest{begun.uid, 0, 0};
-    wire::Want want;
-    want.streams = backlog;
-    want.chunks = {&rest, 1};
-    scene.repair.handle_want(scene.link(2), want, after(1s).monotonic);
+    const Batch batch = scene.author.message(1, std::string(4'500, 'x'));
+    const std::uint16_t count = batch.header.chunk_count;
+    REQUIRE(static_cast<std::uint64_t>(AnswerBudget::kRate / 10) % count != 0);
+    for (std::uint16_t i = 0; i < count; ++i) scene.receive_and_check(2, batch.chunk(i), after(0s));
+    for (int i = 0; i < 1'000; ++i) scene.want(2, scene.author.id(), 1s);
     REQUIRE(scene.counted(Counter::refused_want_rate) > 0);
-    CHECK(scene.link(2).chunks_queued() == 201);
+    REQUIRE(scene.counted(Counter::chunks_repaired) > 0);
+    CHECK(scene.counted(Counter::chunks_repaired) % count == 0);
 }
 
 TEST_CASE("records and lists of them are given a neighbour at a rate", "[hostile]") {
